@@ -69,7 +69,7 @@ def run(
     try:
         arguments = target.kube, target.namespace, target.name
         with Observer(*arguments) as observer, StatusComparer(*arguments) as comparer, Traffic(order) as traffic:
-            _wait_for_writes(traffic, within=30)
+            _wait_for_writes(traffic)
             began = time.monotonic()
             driver = Driver(tools, observer, faults, arena.cluster.nodes, say)
             driver.run(seconds)
@@ -103,7 +103,7 @@ def _wait_for_recovery(target: EtcdCluster, driver: Driver, traffic: Traffic) ->
     try:
         target.becomes_healthy(within=max(last + RECOVERY_TIMEOUT - time.monotonic(), 1))
         whole_after = time.monotonic() - last
-        _wait_for_writes(traffic, within=10)
+        _wait_for_writes(traffic)
     except AssertionError as error:
         return [Violation(f"the cluster hasn't recovered {RECOVERY_TIMEOUT:.0f} s after the last fault: {error}")], None
     return [], whole_after
@@ -116,13 +116,13 @@ def _rejections(driver: Driver) -> Iterator[str]:
             yield rejection_message(record.target.fault)
 
 
-def _wait_for_writes(traffic: Traffic, *, within: float) -> None:
+def _wait_for_writes(traffic: Traffic) -> None:
     before = _acknowledged(traffic)
 
     def check() -> None:
         assert _acknowledged(traffic) >= before + MIN_WRITES, "the application can't write"
 
-    eventually(check, within=within)
+    eventually(check, within=RECOVERY_TIMEOUT)
 
 
 def _acknowledged(traffic: Traffic) -> int:

@@ -58,7 +58,7 @@ def test_a_crashing_sidecar_in_every_pod_does_not_break_the_quorum(
             eventually(lambda: _all_sidecars_have_crashed(orders))
             orders.change(pod={"annotations": {"example.com/changed": "once"}})
             throughout(lambda: wait_for_writes(written), seconds=10)
-            assert "proxy exited with 1" in orders.becomes_blocked("InjectedContainer")
+            orders.becomes_blocked("InjectedContainer", "proxy exited with 1")
         # The next Pods have no sidecar.
         orders.change(pod={"annotations": {"example.com/changed": "twice"}})
         orders.becomes_healthy()
@@ -89,7 +89,7 @@ def test_a_pod_that_a_webhook_keeps_from_being_ready_is_reported_and_not_replace
         with Webhook(cluster, kube, orders.namespace, Response(change)):
             _recreate(orders, member)
             before = _uids(orders)
-            assert named in orders.becomes_blocked("InjectedContainer")
+            orders.becomes_blocked("InjectedContainer", named)
             _no_pod_is_replaced(orders, before)
         _recreate(orders, member)
         orders.becomes_healthy()
@@ -103,7 +103,7 @@ def test_a_crashing_native_sidecar_in_one_pod_does_not_affect_other_members(
     with writing(orders):
         with Webhook(cluster, kube, orders.namespace, Response(crashing)):
             kube.delete(Kind.POD, orders.namespace, member)
-            assert "proxy exited with 1" in orders.becomes_blocked("InjectedContainer")
+            orders.becomes_blocked("InjectedContainer", "proxy exited with 1")
         kube.delete(Kind.POD, orders.namespace, member)
         orders.becomes_healthy()
 
@@ -155,7 +155,7 @@ def test_the_error_of_a_webhook_that_prevents_new_pods_is_reported(
             if answer is None:
                 webhook.stop()
             kube.delete(Kind.POD, orders.namespace, orders.members()[0])
-            assert words in orders.becomes_blocked("APIServerError")
+            orders.becomes_blocked("APIServerError", words)
         orders.becomes_healthy()
 
 
@@ -163,7 +163,7 @@ def test_the_message_of_a_policy_that_requires_other_user_ids_is_reported(kube: 
     orders = EtcdCluster(kube, namespace)
     with pods_only_if(kube, namespace, IN_RANGE, RANGE):
         orders.apply(replicas=1)
-        assert RANGE in orders.becomes_blocked("RejectedByKubernetes")
+        orders.becomes_blocked("RejectedByKubernetes", RANGE)
     orders.becomes_healthy()
 
 

@@ -3,7 +3,6 @@
 Each member needs a node of its own, and there are three nodes.
 """
 
-import re
 from collections.abc import Iterator
 
 import pytest
@@ -12,7 +11,7 @@ from e2e.support.clusters import VERSION, EtcdCluster
 from e2e.support.etcdctl import etcdctl
 from e2e.support.invariants import has_exactly
 from e2e.support.kube import Json, Kind, Kube
-from e2e.support.namespaces import Namespaces
+from e2e.support.namespaces import Namespaces, limit_pods
 from e2e.support.waiting import eventually, throughout
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_UID, MEMBER, SERVING, TRUE
@@ -50,8 +49,8 @@ def orders(kube: Kube, namespaces: Namespaces) -> Iterator[EtcdCluster]:
 def test_scaling_beyond_the_number_of_nodes_is_reported_and_can_be_reverted(orders: EtcdCluster) -> None:
     before = orders.members()
     orders.change(replicas=5)
-    assert "didn't match pod anti-affinity rules" in orders.becomes_blocked("Unschedulable")
-    _previous_members_serve(orders, before)
+    orders.becomes_blocked("Unschedulable", "didn't match pod anti-affinity rules")
+    eventually(lambda: _previous_members_serve(orders, before))
     orders.change(replicas=3)
     orders.becomes_healthy()
     assert orders.members() == before
@@ -60,11 +59,11 @@ def test_scaling_beyond_the_number_of_nodes_is_reported_and_can_be_reverted(orde
 
 def test_scaling_beyond_the_quota_is_reported_and_can_be_reverted(orders: EtcdCluster, kube: Kube) -> None:
     before = orders.members()
-    kube.create(Kind.QUOTA, orders.namespace, {"metadata": {"name": "small"}, "spec": {"hard": {"pods": "3"}}})
+    limit_pods(kube, orders.namespace, 3)
     try:
         orders.change(replicas=5)
-        assert "exceeded quota: small" in orders.becomes_blocked("RejectedByKubernetes")
-        _previous_members_serve(orders, before)
+        orders.becomes_blocked("RejectedByKubernetes", "exceeded quota: small")
+        eventually(lambda: _previous_members_serve(orders, before))
         orders.change(replicas=3)
         orders.becomes_healthy()
     finally:
@@ -85,7 +84,7 @@ def test_a_voter_added_with_etcdctl_is_reported_and_not_removed(orders: EtcdClus
     with orders.etcd() as etcd:
         assert len(etcd.member_list().members) == 4
         etcd.put("with", "an intruder")
-    _remove(orders, added)
+    _remove(orders, added, member=before[0])
     orders.becomes_healthy()
     assert orders.members() == before
 
@@ -135,7 +134,7 @@ def test_a_member_whose_peer_url_was_changed_with_etcdctl_keeps_running(orders: 
         changed = next(member for member in etcd.member_list().members if member.name != at)
     pods = {pod["metadata"]["uid"] for pod in orders.pods()}
     _update(orders, f"{changed.id:x}", ELSEWHERE, member=at)
-    assert ELSEWHERE in orders.becomes_blocked("UnmanagedMember")
+    orders.becomes_blocked("UnmanagedMember", ELSEWHERE)
 
     def all_members_keep_running() -> None:
         assert {pod["metadata"]["uid"] for pod in orders.pods()} == pods
@@ -152,7 +151,7 @@ def test_the_operator_changes_nothing_while_status_membership_is_missing(orders:
     record = orders.status()["membership"]
     pods = {pod["metadata"]["uid"] for pod in orders.pods()}
     kube.patch(Kind.CLUSTER, orders.namespace, orders.name, {"status": {"membership": None}}, subresource="status")
-    assert "status.membership is gone" in orders.becomes_blocked("StatusLost")
+    orders.becomes_blocked("StatusLost", "status.membership is gone")
 
     def nothing_changes_and_only_the_missing_status_is_reported() -> None:
         assert {block["reason"] for block in orders.status()["plan"]["blocked"]} == {"StatusLost"}
@@ -234,18 +233,22 @@ def test_a_label_removed_from_a_member_pod_is_restored(orders: EtcdCluster, kube
 
 def test_an_unowned_pod_with_the_labels_of_a_member_is_not_changed(orders: EtcdCluster, kube: Kube) -> None:
     labels = {CLUSTER: orders.name, CLUSTER_UID: orders.uid(), MEMBER: orders.members()[0]}
-    unowned = kube.create(Kind.POD, orders.namespace, _idle("stranger", labels))
+    unowned = kube.create(Kind.POD, orders.namespace, _idle("unowned", labels))
 
     def the_pod_is_not_changed() -> None:
-        found = kube.get(Kind.POD, orders.namespace, "stranger")
+        found = kube.get(Kind.POD, orders.namespace, "unowned")
         assert found["metadata"]["uid"] == unowned["metadata"]["uid"]
         assert "deletionTimestamp" not in found["metadata"]
         assert found["metadata"]["labels"] == labels
         assert len(orders.members()) == 3
 
     throughout(the_pod_is_not_changed, seconds=6)
-    assert "Pod stranger" in orders.becomes("Blocked", "False")["message"]
-    kube.delete(Kind.POD, orders.namespace, "stranger", grace_seconds=0)
+
+    def the_pod_is_reported() -> None:
+        assert "Pod unowned" in orders.becomes("Blocked", "False", within=0)["message"]
+
+    eventually(the_pod_is_reported)
+    kube.delete(Kind.POD, orders.namespace, "unowned", grace_seconds=0)
     orders.becomes_healthy()
 
 
@@ -309,21 +312,41 @@ def _previous_members_serve(orders: EtcdCluster, members: tuple[str, ...]) -> No
 
 
 def _add(orders: EtcdCluster, name: str, *options: str) -> str:
-    """Add a member with etcdctl and return its ID. Retry: etcd rejects it for some seconds after another change."""
-    command = ("member", "add", name, f"--peer-urls={ELSEWHERE}", *options)
-    output = eventually(lambda: etcdctl(orders, *command, member=orders.members()[0]), every=1)
-    found = re.search(r"Member\s+(\w+) added", output)
-    assert found, output
-    return found[1]
+    """Add a member with etcdctl and return its ID.
+
+    etcd rejects changes for some seconds after another one, and a call that times out may still take effect. So the
+    member list decides whether to try again.
+    """
+    at = orders.members()[0]
+
+    def add() -> str:
+        if ELSEWHERE not in _listed(orders, at):
+            etcdctl(orders, "member", "add", name, f"--peer-urls={ELSEWHERE}", *options, member=at)
+        return _listed(orders, at)[ELSEWHERE]
+
+    return eventually(add, every=1)
 
 
-def _remove(orders: EtcdCluster, identifier: str, *, member: str | None = None) -> None:
-    at = member or orders.members()[0]
-    eventually(lambda: etcdctl(orders, "member", "remove", identifier, member=at), every=1)
+def _remove(orders: EtcdCluster, identifier: str, *, member: str) -> None:
+    """Remove a member with etcdctl in the Pod of `member`. Try again as `_add` does."""
+    assert identifier in _listed(orders, member).values(), f"{identifier} was removed already"
+
+    def remove() -> None:
+        if identifier in _listed(orders, member).values():
+            etcdctl(orders, "member", "remove", identifier, member=member)
+
+    eventually(remove, every=1)
+
+
+def _listed(orders: EtcdCluster, member: str) -> dict[str, str]:
+    """Return the IDs in the member list of `member`, by peer URL."""
+    with orders.etcd() as etcd:
+        return {each.peer_urls[0]: f"{each.id:x}" for each in etcd.member_list(member).members}
 
 
 def _update(orders: EtcdCluster, identifier: str, *urls: str, member: str) -> None:
-    etcdctl(orders, "member", "update", identifier, f"--peer-urls={','.join(urls)}", member=member)
+    command = ("member", "update", identifier, f"--peer-urls={','.join(urls)}")
+    eventually(lambda: etcdctl(orders, *command, member=member), every=1)
 
 
 def _idle(name: str, labels: dict[str, str]) -> Json:

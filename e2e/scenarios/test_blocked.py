@@ -6,6 +6,8 @@ import pytest
 
 from e2e.support.clusters import NO_SUCH_VERSION, EtcdCluster
 from e2e.support.kube import Json, Kind, Kube
+from e2e.support.namespaces import limit_pods
+from e2e.support.storage import storage_class
 from e2e.support.waiting import throughout
 
 
@@ -18,27 +20,22 @@ def test_an_unavailable_image_is_reported_and_can_be_corrected(orders: EtcdClust
 
 def test_a_node_selector_that_matches_no_node_is_reported_and_can_be_corrected(orders: EtcdCluster) -> None:
     orders.apply(replicas=1, pod={"nodeSelector": {"disk": "of-gold"}})
-    assert "didn't match Pod's node affinity/selector" in orders.becomes_blocked("Unschedulable")
+    orders.becomes_blocked("Unschedulable", "didn't match Pod's node affinity/selector")
     orders.apply(replicas=1).becomes_healthy()
 
 
 def test_a_missing_storage_class_is_reported_and_can_be_created_later(orders: EtcdCluster, kube: Kube) -> None:
     later = f"later-{orders.namespace}"
     orders.apply(replicas=1, storage={"storageClassName": later, "whenDeleted": "Delete"})
-    assert later in orders.becomes_blocked("VolumeUnavailable")
-    kube.create(Kind.STORAGE_CLASS, None, {**_like_the_default(kube), "metadata": {"name": later}})
-    try:
+    orders.becomes_blocked("VolumeUnavailable", later)
+    with storage_class(kube, later):
         orders.becomes_healthy()
-    finally:
-        kube.delete(Kind.STORAGE_CLASS, None, later)
 
 
 def test_a_quota_that_is_too_small_is_reported_and_can_be_raised(orders: EtcdCluster, kube: Kube) -> None:
-    quota = {"metadata": {"name": "small"}, "spec": {"hard": {"pods": "2"}}}
-    kube.create(Kind.QUOTA, orders.namespace, quota)
+    limit_pods(kube, orders.namespace, 2)
     orders.apply()
-    message = orders.becomes_blocked("RejectedByKubernetes")
-    assert "exceeded quota: small" in message
+    message = orders.becomes_blocked("RejectedByKubernetes", "exceeded quota: small")
     assert "pods=2" in message
     kube.patch(Kind.QUOTA, orders.namespace, "small", {"spec": {"hard": {"pods": "10"}}})
     orders.becomes_healthy()
@@ -75,11 +72,3 @@ def test_a_blocked_cluster_does_not_delay_another_cluster(orders: EtcdCluster, k
     orders.becomes_blocked("ImageUnavailable")
     EtcdCluster(kube, orders.namespace, "invoices").apply(replicas=1).becomes_healthy()
     assert orders.condition("Blocked")["status"] == "True"
-
-
-def _like_the_default(kube: Kube) -> Json:
-    """Return a copy of the default StorageClass, so that the scenario also runs on other clusters."""
-    for found in kube.list(Kind.STORAGE_CLASS):
-        if found["metadata"].get("annotations", {}).get("storageclass.kubernetes.io/is-default-class") == "true":
-            return {key: found[key] for key in found if key not in {"metadata", "kind", "apiVersion"}}
-    raise LookupError("this Kubernetes has no default StorageClass")

@@ -31,7 +31,7 @@ def test_three_members_bootstrap_with_caching_dns(orders: EtcdCluster) -> None:
 
 def test_nothing_is_created_for_a_paused_cluster_until_it_is_resumed(orders: EtcdCluster) -> None:
     orders.apply(replicas=1, paused=True)
-    assert "spec.paused is true" in orders.becomes_blocked("Paused")
+    orders.becomes_blocked("Paused", "spec.paused is true")
     assert orders.status()["phase"] == "Paused"
 
     def nothing_is_created() -> None:
@@ -45,7 +45,7 @@ def test_nothing_is_created_for_a_paused_cluster_until_it_is_resumed(orders: Etc
 @pytest.mark.parametrize(("first", "then"), [(3, 5), (5, 3)])
 def test_the_size_can_change_before_the_cluster_has_bootstrapped(orders: EtcdCluster, first: int, then: int) -> None:
     orders.apply(replicas=first, version=NO_SUCH_VERSION)
-    assert NO_SUCH_VERSION in orders.becomes_blocked("ImageUnavailable")
+    orders.becomes_blocked("ImageUnavailable", NO_SUCH_VERSION)
     abandoned = orders.members()
     assert len(abandoned) == first
 

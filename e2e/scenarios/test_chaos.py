@@ -1,4 +1,6 @@
-"""Two minutes of overlapping faults. `make chaos` runs for longer, with random faults."""
+"""Eight overlapping faults. `make chaos` runs for longer, with random faults."""
+
+from math import inf
 
 import pytest
 
@@ -11,7 +13,6 @@ from e2e.support.clusters import EtcdCluster
 from e2e.support.operator import Operator
 
 SEED = "scenario"
-SECONDS = 120.0
 
 FAULTS = (
     Fault(1, Kind.KILL, seconds=0, pause=1, pick=0.5),
@@ -32,8 +33,8 @@ def test_overlapping_faults_lose_no_acknowledged_write_and_the_cluster_recovers(
     orders: EtcdCluster, cluster: Cluster, operator: Operator
 ) -> None:
     cluster.heal()  # skips the scenario at once on an existing cluster
-    result = run(Environment(cluster, operator, orders), iter(FAULTS), seconds=SECONDS, seed=SEED, say=note)
+    result = run(Environment(cluster, operator, orders), iter(FAULTS), seconds=inf, seed=SEED, say=note)
     results.write(result)
     assert result.violations == ()
     assert not result.passed_over
-    assert len(result.records) >= 6, "recoveries took so long that there were too few faults"
+    assert len(result.records) == len(FAULTS)

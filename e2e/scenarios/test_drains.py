@@ -32,7 +32,7 @@ def orders(kube: Kube, namespaces: Namespaces) -> Iterator[EtcdCluster]:
 def test_members_keep_their_identity_when_all_nodes_are_drained_in_turn(orders: EtcdCluster) -> None:
     places = {pod["spec"]["nodeName"]: pod["metadata"]["name"] for pod in orders.pods()}
     assert len(places) == 3
-    before, identities = set(orders.members()), _identities(orders)
+    before, identities = set(orders.members()), orders.identities()
     with writing(orders):
         for node, member in sorted(places.items()):
             eventually(lambda: _budget_allows(orders, 1))
@@ -45,13 +45,13 @@ def test_members_keep_their_identity_when_all_nodes_are_drained_in_turn(orders: 
             with pytest.raises(KubeError, match=REFUSAL):
                 evict(orders, other)
             # The member's volume is on that node, so its Pod waits for the node. The member isn't replaced.
-            assert "unschedulable" in orders.becomes_blocked("Unschedulable")
+            orders.becomes_blocked("Unschedulable", "unschedulable")
             orders.becomes("HasQuorum", "True")
             orders.kube.kubectl("uncordon", node)
             orders.becomes_healthy()
     has_exactly(orders, 3)
     assert set(orders.members()) == before
-    assert _identities(orders) == identities
+    assert orders.identities() == identities
 
 
 @pytest.mark.serial
@@ -120,13 +120,6 @@ def _all_pods_have_an_owner(kube: Kube, node: str) -> None:
     pods = kube.list(Kind.POD, fields=f"spec.nodeName={node},status.phase!=Succeeded,status.phase!=Failed")
     unowned = [pod["metadata"]["name"] for pod in pods if not pod["metadata"].get("ownerReferences")]
     assert not unowned, f"Pods without an owner: {', '.join(unowned)}"
-
-
-def _identities(orders: EtcdCluster) -> dict[str, tuple[int, str]]:
-    """Return each member's ID and the UID of its claim."""
-    with orders.etcd() as etcd:
-        listed = {member.name: member.id for member in etcd.member_list().members}
-    return {name: (listed[name], orders.claim(name)["metadata"]["uid"]) for name in orders.members()}
 
 
 def _new_leader(orders: EtcdCluster, former: str) -> str:

@@ -147,6 +147,7 @@ def test_a_member_whose_volume_was_emptied_is_replaced(orders: EtcdCluster, clus
 def test_a_member_whose_log_was_truncated_is_replaced(orders: EtcdCluster, cluster: Cluster, kube: Kube) -> None:
     before, victim = identities(orders), a_follower(orders)
     with writing(orders, prefix="cut") as written:
+        eventually(lambda: _has(orders, victim, written.acknowledged[40]))
         with paused_then_killed(cluster, orders.pod(victim)):
             Volume.of(cluster, kube, orders.claim(victim)).truncate_log(written.acknowledged[10])
         becomes_replaced(orders, victim, before=before)
@@ -319,7 +320,7 @@ def test_a_member_that_keeps_crashing_or_has_no_image_is_not_replaced(
         node = orders.pod(victim)["spec"]["nodeName"]
         _images(cluster, node, "rm", f"{repository}:v{VERSION}")
         kube.delete(Kind.POD, orders.namespace, victim)
-        assert f"{repository}:v{VERSION}" in orders.becomes_blocked("ImageUnavailable")
+        orders.becomes_blocked("ImageUnavailable", f"{repository}:v{VERSION}")
         throughout(lambda: _no_member_is_replaced(orders, before), seconds=KEPT_FOR)
         _images(cluster, node, "tag", f"localhost/etcd:v{VERSION}", f"{repository}:v{VERSION}")
         recovers_with_the_same_members(orders, before=before)

@@ -132,7 +132,7 @@ def _are_kept(orders: EtcdCluster) -> None:
 def test_what_prevents_a_restore_is_reported(orders: EtcdCluster, settings: Json, reason: str, message: str) -> None:
     other = EtcdCluster(orders.kube, orders.namespace, f"other-{reason.lower()}")
     other.apply(replicas=1, bootstrap={"restore": {"storeName": "prod", **settings}})
-    assert message in other.becomes_blocked(reason)
+    other.becomes_blocked(reason, message)
     assert other.claims() == []
     path = f"{orders.namespace}/{orders.name}"
     other.change(bootstrap={"restore": {"storeName": "prod", "path": path}})

@@ -24,13 +24,6 @@ def uids(orders: EtcdCluster) -> dict[str, str]:
     return {pod["metadata"]["name"]: pod["metadata"]["uid"] for pod in orders.pods()}
 
 
-def identities(orders: EtcdCluster) -> dict[str, tuple[int, str]]:
-    """Return each member's ID and the UID of its claim."""
-    with orders.etcd() as etcd:
-        listed = {member.name: member.id for member in etcd.member_list().members}
-    return {name: (listed[name], orders.claim(name)["metadata"]["uid"]) for name in orders.members()}
-
-
 def arguments(pod: Json) -> list[str]:
     """Return the command-line arguments of the Pod's etcd."""
     found: list[str] = pod["spec"]["containers"][0]["args"]
@@ -38,7 +31,7 @@ def arguments(pod: Json) -> list[str]:
 
 
 def test_a_change_restarts_every_member_with_the_leader_last(orders: EtcdCluster) -> None:
-    before, ids = uids(orders), identities(orders)
+    before, ids = uids(orders), orders.identities()
     with orders.etcd() as etcd:
         leader = etcd.leader()
     with writing(orders):
@@ -53,7 +46,7 @@ def test_a_change_restarts_every_member_with_the_leader_last(orders: EtcdCluster
         eventually(all_pods_are_recreated, every=0.1)
         orders.becomes_healthy()
     assert restarted[-1] == leader
-    assert identities(orders) == ids
+    assert orders.identities() == ids
     assert all("--snapshot-count=5000" in arguments(pod) for pod in orders.pods())
     has_exactly(orders, 3)
     all_members_have_the_same_data(orders)
@@ -82,7 +75,7 @@ def _no_pod_is_recreated(orders: EtcdCluster, before: dict[str, str]) -> None:
 def test_a_bad_change_stops_at_the_first_member_and_can_be_reverted(
     orders: EtcdCluster, bad: Json, reason: str
 ) -> None:
-    before, ids, spec = uids(orders), identities(orders), orders.object()["spec"]
+    before, ids, spec = uids(orders), orders.identities(), orders.object()["spec"]
     with writing(orders):
         orders.change(**bad)
         orders.becomes_blocked(reason)
@@ -96,7 +89,7 @@ def test_a_bad_change_stops_at_the_first_member_and_can_be_reverted(
         # The merge patch removes what the bad change added, and restores the other values.
         orders.change(**{part: _previous_values(spec[part], values) for part, values in bad.items()})
         orders.becomes_healthy()
-    assert identities(orders) == ids
+    assert orders.identities() == ids
     assert sum(uids(orders)[name] == uid for name, uid in before.items()) == 2
     has_exactly(orders, 3)
     all_members_have_the_same_data(orders)

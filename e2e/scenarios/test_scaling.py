@@ -10,6 +10,7 @@ from e2e.support.invariants import has_exactly
 from e2e.support.kube import Kind, Kube
 from e2e.support.namespaces import Namespaces
 from e2e.support.waiting import eventually
+from e2e.support.watch import Watch
 from etcd_operator.etcd.quorum import quorum
 
 
@@ -25,7 +26,7 @@ def resize(orders: EtcdCluster, size: int) -> set[str]:
 
     Fails if the disruption budget ever protects fewer members than a quorum of etcd's voters.
     """
-    orders.kube.kubectl(f"--namespace={orders.namespace}", "scale", "etcd", orders.name, f"--replicas={size}")
+    orders.scale(size)
 
     def resized() -> None:
         _budget_covers_the_voters(orders)
@@ -79,17 +80,19 @@ def test_scaling_from_3_to_1_and_back(orders: EtcdCluster) -> None:
 @pytest.mark.parametrize("moment", ["a member is provisioned", "a member is a learner", "a member has become a voter"])
 def test_scaling_up_can_be_reverted_at_any_stage(orders: EtcdCluster, moment: str) -> None:
     before = set(orders.members())
-    reached: dict[str, Callable[[], None]] = {
-        "a member is provisioned": lambda: _a_member_is(orders, "Provisioning"),
-        "a member is a learner": lambda: _a_member_is(orders, "Syncing"),
-        "a member has become a voter": lambda: _a_voter_was_added(orders, before),
-    }
-    with writing(orders):
+    with writing(orders), Watch(orders.kube, orders.namespace, [Kind.CLUSTER]) as watch:
+        reached: dict[str, Callable[[], None]] = {
+            "a member is provisioned": lambda: _a_member_was(watch, "Provisioning"),
+            "a member is a learner": lambda: _a_member_was(watch, "Syncing"),
+            "a member has become a voter": lambda: _a_voter_was_added(watch, before),
+        }
         orders.change(replicas=5)
         eventually(reached[moment], every=0.02)
         resize(orders, 3)
     has_exactly(orders, 3)
-    assert len(before & set(orders.members())) >= 2
+    # Both new members may have become voters before the change was reverted. Then any two members may be removed.
+    added = max(map(len, _voters(watch))) - len(before)
+    assert len(before - set(orders.members())) <= added
 
 
 def _budget_covers_the_voters(orders: EtcdCluster) -> None:
@@ -117,11 +120,17 @@ def _are_the_claims(orders: EtcdCluster, wanted: set[str]) -> None:
     assert found == wanted, f"unexpected {sorted(found - wanted)}, missing {sorted(wanted - found)}"
 
 
-def _a_member_is(orders: EtcdCluster, phase: str) -> None:
-    phases = {member["name"]: member["phase"] for member in orders.status()["members"]}
-    assert phase in phases.values(), f"phases are {phases}"
+def _a_member_was(watch: Watch, phase: str) -> None:
+    """Check that any status so far had a member in this phase. Polling could miss a short one."""
+    phases = {member["phase"] for change in watch.changes() for member in change.object["status"]["members"]}
+    assert phase in phases, f"phases were {phases}"
 
 
-def _a_voter_was_added(orders: EtcdCluster, before: set[str]) -> None:
-    voting = set(orders.members())
+def _a_voter_was_added(watch: Watch, before: set[str]) -> None:
+    voting = _voters(watch)[-1]
     assert before < voting, f"the only voters are {sorted(voting)}"
+
+
+def _voters(watch: Watch) -> list[set[str]]:
+    """Return the voters of each status so far."""
+    return [set(change.object["status"]["membership"]["voters"]) for change in watch.changes()]

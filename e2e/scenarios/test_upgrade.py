@@ -35,7 +35,7 @@ def run_on(orders: EtcdCluster, version: str) -> None:
 def test_an_upgrade_that_skips_a_minor_version_is_rejected_with_the_next_step(orders: EtcdCluster) -> None:
     before = {pod["metadata"]["uid"] for pod in orders.pods()}
     orders.change(version=NEW)
-    assert f"use {MIDDLE} first, then {NEW}" in orders.becomes_blocked("VersionRejected")
+    orders.becomes_blocked("VersionRejected", f"use {MIDDLE} first, then {NEW}")
     throughout(lambda: _no_pod_is_recreated(orders, before), seconds=5)
 
 
@@ -90,7 +90,7 @@ def test_a_downgrade_that_skips_a_minor_version_is_rejected_with_the_next_step(o
     _start_from(orders, NEW)
     before = {pod["metadata"]["uid"] for pod in orders.pods()}
     orders.change(version=OLD)
-    assert f"use {MIDDLE} first, then {OLD}" in orders.becomes_blocked("VersionRejected")
+    orders.becomes_blocked("VersionRejected", f"use {MIDDLE} first, then {OLD}")
     _no_pod_is_recreated(orders, before)
 
 

@@ -11,9 +11,11 @@ import pytest
 
 from e2e.cluster import Cluster
 from e2e.support.clusters import EtcdCluster
+from e2e.support.damage import Volume
 from e2e.support.etcd import CALL_TIMEOUT
+from e2e.support.invariants import all_members_have_the_same_data
 from e2e.support.kube import Json, Kind, Kube
-from e2e.support.nodes import empty_volume, kill_sandbox, signal_container
+from e2e.support.nodes import kill_sandbox, signal_container
 from e2e.support.waiting import eventually, throughout
 from etcd_operator.etcd.errors import EtcdError
 from etcd_operator.resources.pod import ETCD_CONTAINER, START_CHECK_CONTAINER
@@ -50,7 +52,7 @@ class Loss:
         for victim in self.victims:
             signal_container(self.cluster, self.orders.pod(victim), ETCD_CONTAINER, "SIGSTOP")
         for victim in self.victims:
-            empty_volume(self.cluster, self.kube, self.orders.claim(victim))
+            Volume.of(self.cluster, self.kube, self.orders.claim(victim)).empty()
 
     def start_again(self, way: RestartMethod) -> None:
         """Restart the victims, and wait until each attempt has failed."""
@@ -96,6 +98,7 @@ def test_members_with_emptied_volumes_stay_down_and_the_status_says_why(
         for key in KEYS:
             etcd.put(key, key)
         leader = etcd.leader()
+    all_members_have_the_same_data(orders)
     # The leader first, because its loss is the worst case.
     leader_first = sorted(orders.members(), key=lambda member: (member != leader, member))
     victims, survivors = tuple(leader_first[:lost]), leader_first[lost:]
@@ -123,7 +126,7 @@ def test_members_with_emptied_volumes_stay_down_and_the_status_says_why(
     for way in ways:
         loss.start_again(way)
         eventually(the_status_has_the_reason)
-        assert "deletes no data" in orders.becomes_blocked("NoQuorum")
+        orders.becomes_blocked("NoQuorum", "deletes no data")
         throughout(they_stay_down, seconds=WATCHED, every=1)
     reports_no_quorum_and_accepts_no_writes(orders, survivors)
 

@@ -1,5 +1,6 @@
 """An application Pod that needs only the Service of an etcd cluster and its Secret `<name>-client`."""
 
+from e2e.support.etcd import QUORUM_TIMEOUT
 from e2e.support.kube import Json, Kind, Kube
 from e2e.support.waiting import DEADLINE, eventually
 from etcd_operator.api.cluster import ClientTLS
@@ -25,6 +26,8 @@ def application(
     ]
     endpoints = {"secretKeyRef": {"name": secret, "key": "endpoints"}}
     environment.append({"name": "ETCDCTL_ENDPOINTS", "valueFrom": endpoints})
+    # kube-proxy may learn the endpoints of a new Service only after the Pod has started.
+    environment += [{"name": f"ETCDCTL_{of}_TIMEOUT", "value": f"{QUORUM_TIMEOUT}s"} for of in ("DIAL", "COMMAND")]
     common: Json = {
         "image": f"{REPOSITORY}:v{version}",
         "env": environment,

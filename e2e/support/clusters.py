@@ -131,9 +131,15 @@ class EtcdCluster:
 
         return eventually(check, within=within)
 
-    def becomes_blocked(self, reason: str, *, within: float = DEADLINE) -> str:
-        """Wait until the condition Blocked is True for `reason`, and return its message."""
-        return str(self.becomes("Blocked", "True", reason=reason, within=within)["message"])
+    def becomes_blocked(self, reason: str, words: str = "", *, within: float = DEADLINE) -> str:
+        """Wait until the condition Blocked is True for `reason` with `words` in its message, and return the message."""
+
+        def check() -> str:
+            message = str(self.becomes("Blocked", "True", reason=reason, within=0)["message"])
+            assert words in message, message
+            return message
+
+        return eventually(check, within=within)
 
     def becomes_gone(self, *, within: float = DEADLINE) -> None:
         """Wait until the EtcdCluster and everything that Kubernetes deletes with it are gone."""

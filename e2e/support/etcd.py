@@ -8,8 +8,9 @@ from types import TracebackType
 from typing import Any, Self, TypeVar
 
 from e2e.support.kube import Kind, Kube
+from e2e.support.waiting import eventually
 from etcd_operator.etcd.client import Endpoint, MemberList, Status, Tls
-from etcd_operator.etcd.errors import Refusal, RefusedError
+from etcd_operator.etcd.errors import RefusedError, UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.resources.names import CLIENT_PORT
 from etcd_operator.resources.ownership import CLUSTER, MEMBER
@@ -25,7 +26,8 @@ QUORUM_TIMEOUT = 20.0
 _PARALLEL_READS = 50
 """How many keys are read at the same time."""
 
-_ELECTION = frozenset({Refusal.NO_LEADER, Refusal.LEADER_CHANGED})
+_ELECTION = ("no leader", "leader changed", "raft proposal dropped", "request timed out")
+"""etcd's errors during an election. A write that was forwarded to the previous leader times out."""
 
 
 class Etcd:
@@ -72,8 +74,9 @@ class Etcd:
         return self._with_leader(lambda: self._client.member_list(at, within=QUORUM_TIMEOUT))
 
     def put(self, key: str, value: str, *, member: str | None = None, within: float = QUORUM_TIMEOUT) -> int:
-        """Write one key and return its revision."""
-        return self._run(self._client.put(self._at(member), key.encode(), value.encode(), within=within))
+        """Write one key and return its revision. After an election, the same value may have been written twice."""
+        at = self._at(member)
+        return self._with_leader(lambda: self._client.put(at, key.encode(), value.encode(), within=within), within)
 
     def get(self, key: str, *, member: str | None = None, serializable: bool = False) -> str | None:
         """Return the value of a key. With `serializable`, the member answers from its own data, without a quorum."""
@@ -93,7 +96,7 @@ class Etcd:
         at, found = self._at(None), list[str]()
         for begin in range(0, len(keys), _PARALLEL_READS):
             some = keys[begin : begin + _PARALLEL_READS]
-            reads = (self._client.get(at, key.encode(), serializable=True, within=CALL_TIMEOUT) for key in some)
+            reads = (self._client.get(at, key.encode(), serializable=True, within=QUORUM_TIMEOUT) for key in some)
             for key, read in zip(some, await asyncio.gather(*reads), strict=True):
                 if read.value != key.encode():
                     found.append(key)
@@ -101,24 +104,28 @@ class Etcd:
 
     def hash_kv(self, member: str, revision: int) -> tuple[int, int]:
         """Return the hash of a member's keys up to `revision` and its compact revision. Equal pairs mean equal data."""
-        found = self._run(self._client.hash_kv(self._at(member), revision, within=CALL_TIMEOUT))
+        self.get("any", member=member)  # another member may have acknowledged the revision
+        found = self._run(self._client.hash_kv(self._at(member), revision, within=QUORUM_TIMEOUT))
         return found.hash, found.compact_revision
 
     def leader(self) -> str:
-        """Return the name of the leader. Raises LookupError if there is none."""
+        """Return the name of the leader, after the end of an election. Raises AssertionError if there is none."""
+        return eventually(self._leader, within=QUORUM_TIMEOUT)
+
+    def _leader(self) -> str:
         for member, status in self.statuses().items():
             if status.member_id == status.leader_id:
                 return member
         raise LookupError("there is no leader")
 
-    def _with_leader(self, read: Callable[[], Coroutine[Any, Any, T]]) -> T:
-        """Repeat a read that etcd refused because of an election, as etcd's own client does."""
-        end = time.monotonic() + QUORUM_TIMEOUT
+    def _with_leader(self, call: Callable[[], Coroutine[Any, Any, T]], within: float = QUORUM_TIMEOUT) -> T:
+        """Repeat an idempotent call that an election has interrupted, for up to `within` seconds."""
+        end = time.monotonic() + within
         while True:
             try:
-                return self._run(read())
-            except RefusedError as error:
-                if error.reason not in _ELECTION or time.monotonic() > end:
+                return self._run(call())
+            except (RefusedError, UnansweredError) as error:
+                if not any(words in error.detail for words in _ELECTION) or time.monotonic() > end:
                     raise
             time.sleep(0.1)
 

@@ -1,11 +1,13 @@
 """Runs etcdctl in a member's Pod, as docs/runbooks/README.md describes."""
 
 from e2e.support.clusters import EtcdCluster
+from e2e.support.etcd import QUORUM_TIMEOUT
 
 _FILES = "/etc/etcd-operator/member"
 _COMMAND = (
     "etcdctl", "--endpoints=https://localhost:2379", f"--cacert={_FILES}/client-ca.crt",
     f"--cert={_FILES}/server.crt", f"--key={_FILES}/server.key",
+    f"--dial-timeout={QUORUM_TIMEOUT}s", f"--command-timeout={QUORUM_TIMEOUT}s",
 )  # fmt: skip
 
 

@@ -5,9 +5,6 @@ from e2e.support.kube import Kind
 from e2e.support.waiting import eventually
 from etcd_operator.resources.names import Identity
 
-CLEANUP_TIMEOUT = 60.0
-"""Timeout in seconds until the objects of removed members are deleted."""
-
 
 def has_exactly(cluster: EtcdCluster, size: int) -> None:
     """Check that the cluster has exactly `size` members, with one object of each kind, and no other objects.
@@ -17,11 +14,11 @@ def has_exactly(cluster: EtcdCluster, size: int) -> None:
     """
     members = set(cluster.members())
     assert len(members) == size, f"expected {size} members, {len(members)} are recorded"
-    eventually(lambda: _has_no_other_objects(cluster, members), within=CLEANUP_TIMEOUT)
+    eventually(lambda: _has_no_other_objects(cluster, members))
     recorded_id = int(cluster.status()["clusterID"], 16)
     with cluster.etcd() as etcd:
         listed = {member.name for member in etcd.member_list().members}
-        reported = {member: status.cluster_id for member, status in etcd.statuses().items()}
+        reported = {member: status.cluster_id for member, status in eventually(etcd.statuses).items()}
     assert listed == members, f"etcd lists {sorted(listed)}, the status has {sorted(members)}"
     assert reported == dict.fromkeys(members, recorded_id), f"cluster IDs are {reported}, the status has {recorded_id}"
 

@@ -48,3 +48,9 @@ class Namespaces:
         with suppress(AssertionError):
             eventually(check, within=GONE_WITHIN, every=1)
         return self.left
+
+
+def limit_pods(kube: Kube, namespace: str, pods: int) -> None:
+    """Create the ResourceQuota "small", and wait for its status: the API server doesn't enforce it before."""
+    kube.create(Kind.QUOTA, namespace, {"metadata": {"name": "small"}, "spec": {"hard": {"pods": str(pods)}}})
+    eventually(lambda: kube.get(Kind.QUOTA, namespace, "small")["status"]["used"]["pods"])

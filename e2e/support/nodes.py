@@ -1,7 +1,7 @@
-"""Kills processes and empties volumes of Pods, directly on their node."""
+"""Kills processes of Pods, directly on their node."""
 
 from e2e.cluster import Cluster
-from e2e.support.kube import Json, Kind, Kube
+from e2e.support.kube import Json
 
 
 def signal_container(cluster: Cluster, pod: Json, container: str, signal: str) -> None:
@@ -19,15 +19,6 @@ def kill_sandbox(cluster: Cluster, pod: Json) -> None:
     ).split()  # fmt: skip
     for identifier in listed:
         _signal(cluster, pod, identifier, "SIGKILL")
-
-
-def empty_volume(cluster: Cluster, kube: Kube, claim: Json) -> None:
-    """Delete everything in the volume of a bound claim, as if its disk had been replaced. The volume itself stays."""
-    volume = kube.get(Kind.VOLUME, None, claim["spec"]["volumeName"])
-    (term,) = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"]
-    (node,) = term["matchExpressions"][0]["values"]
-    folder = (volume["spec"].get("hostPath") or volume["spec"]["local"])["path"]
-    cluster.exec_on_node(node, ["find", folder, "-mindepth", "1", "-delete"])
 
 
 def _signal(cluster: Cluster, pod: Json, identifier: str, signal: str) -> None:

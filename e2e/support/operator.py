@@ -100,7 +100,7 @@ class Operator:
         def another_leads() -> None:
             assert self.holder() not in {"", killed}, f"{killed} was killed, and no other operator has taken the Lease"
 
-        eventually(another_leads, within=30, every=0.1)
+        eventually(another_leads, every=0.1)
         return killed
 
     def replace_pod(self, pod: str) -> None:
@@ -201,7 +201,7 @@ class Operator:
             assert status.get("updatedReplicas", 0) == replicas, "operators of the previous template still run"
             assert not replicas or self.leader() in {pod["metadata"]["name"] for pod in pods}, "no operator leads"
 
-        eventually(check, within=120)
+        eventually(check)
 
 
 def manifests(text: str, *, image: str, image_id: str) -> list[Json]:
