@@ -55,8 +55,8 @@ def test_each_adr_is_in_the_index(adr: Path) -> None:
 
 def test_the_table_of_rules_is_complete() -> None:
     """The planner's docstring has a numbered row for each rule."""
-    rows = [int(number) for number in re.findall(r"^\| (\d+) \|", planner.__doc__ or "", re.MULTILINE)]
-    assert rows == list(range(1, len(planner.ALONE) + len(planner.TOGETHER) + 1))
+    rows = re.findall(r"^\| (\d+) \| (\w+) \|", planner.__doc__ or "", re.MULTILINE)
+    assert rows == [(str(number), rule.__name__) for number, rule in enumerate(planner.ALONE + planner.TOGETHER, 1)]
 
 
 TRACK_RECORD = (ROOT / "docs" / "track-record.md").read_text()
