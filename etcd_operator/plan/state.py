@@ -38,7 +38,7 @@ class ClusterState:
     start_check: StartCheckImage
     entropy: bytes
 
-    @property
+    @cached_property
     def identity(self) -> Identity:
         """The name, namespace and UID of the cluster."""
         cluster = self.observed.cluster
@@ -80,9 +80,16 @@ class ClusterState:
         creation, that doesn't count: the next Pod would be the same.
         """
         annotation = pod.meta.annotations.get(APPLIED_SETTINGS, "")
-        changed = changed_since(annotation, self.spec_of(pod.member))
+        if (key := (pod.member, annotation)) not in self._changes:
+            self._changes[key] = changed_since(annotation, self.spec_of(pod.member))
+        changed = self._changes[key]
         exchanged = pod.edited and tag(pod.image) not in {"", f"v{made_of(annotation)}"}
         return changed or (("the image of the Pod",) if exchanged else ())
+
+    @cached_property
+    def _changes(self) -> dict[tuple[str, str], tuple[str, ...]]:
+        """Changed settings by member and annotation. Many rules ask for them, and the comparison is slow."""
+        return {}
 
     @property
     def record(self) -> MembershipRecord:

@@ -14,6 +14,7 @@ from multiprocessing import get_context
 from typing import TYPE_CHECKING
 
 from tests.simulation import interruptions, scenarios
+from tests.simulation.caches import cached
 from tests.simulation.explore import Explorer, Tally
 from tests.simulation.prepare import prepare_process
 
@@ -66,7 +67,8 @@ def _explored(job: Job) -> Tally:
     gc.disable()
     try:
         explorer = Explorer(loop)
-        job.run(explorer)
+        with cached():
+            job.run(explorer)
     finally:
         gc.enable()
         gc.collect()
