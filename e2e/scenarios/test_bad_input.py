@@ -30,8 +30,8 @@ ONE_PER_NODE: Json = {
 OTHER_VERSION = "3.7.3"
 """Another version whose image the nodes have."""
 
-ELSEWHERE = "https://203.0.113.7:2380"
-"""The peer URL of a member that doesn't exist (RFC 5737)."""
+ELSEWHERE = "https://127.0.0.1:9"
+"""The peer URL of a member that doesn't exist."""
 
 
 @pytest.fixture(scope="module")

@@ -19,15 +19,19 @@ NOT_YET = (AssertionError, LookupError, KubeError, EtcdError)
 def eventually(check: Callable[[], T], *, within: float = DEADLINE, every: float = 0.2) -> T:
     """Call `check` until it raises nothing, and return its result. `every` is the pause in seconds.
 
-    Raises AssertionError with the last error if `check` still fails after `within` seconds.
+    Raises AssertionError with the last and the first error if `check` still fails after `within` seconds.
     """
     deadline = time.monotonic() + within
+    first = ""
     while True:
         try:
             return check()
         except NOT_YET as error:
+            last = _describe(error)
+            first = first or last
             if time.monotonic() > deadline:
-                raise AssertionError(f"not within {within:.0f} s: {_describe(error)}") from error
+                earlier = "" if first == last else f"\nat first: {first}"
+                raise AssertionError(f"not within {within:.0f} s: {last}{earlier}") from error
         time.sleep(every)
 
 
