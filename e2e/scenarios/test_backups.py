@@ -1,5 +1,7 @@
 """Backups to a real S3 server, and their restore tests."""
 
+import hashlib
+import json
 import time
 from collections.abc import Iterator
 from typing import Any
@@ -13,7 +15,7 @@ from e2e.support.guarantees import writing
 from e2e.support.kube import Json, Kind, Kube, KubeError
 from e2e.support.namespaces import Namespaces
 from e2e.support.operator import Operator
-from e2e.support.store import Store
+from e2e.support.store import BUCKET, Store
 from e2e.support.waiting import eventually
 from etcd_operator.api import API_VERSION
 from etcd_operator.resources.backup_job import BACKUP_OF
@@ -40,8 +42,8 @@ def _create(orders: EtcdCluster, name: str, **spec: Any) -> None:
     orders.kube.apply({**about, "spec": {"clusterName": orders.name, **spec}}, namespace=orders.namespace)
 
 
-def _finishes(orders: EtcdCluster, name: str, phase: str = "Complete") -> Json:
-    """Wait until a backup has finished, check that it has this phase, and return its status."""
+def _finishes(orders: EtcdCluster, name: str) -> Json:
+    """Wait until a backup is complete, check that the bucket has it once and whole, and return its status."""
 
     def check() -> Json:
         status: Json = orders.kube.get(Kind.BACKUP, orders.namespace, name).get("status", {})
@@ -49,7 +51,14 @@ def _finishes(orders: EtcdCluster, name: str, phase: str = "Complete") -> Json:
         return status
 
     status = eventually(check)
-    assert status["phase"] == phase, status
+    assert status["phase"] == "Complete", status
+    with Store(orders.kube, orders.namespace).client() as s3:
+        keys = [each["Key"] for each in s3.list_objects_v2(Bucket=BUCKET)["Contents"]]
+        manifest = f"{status['path']}/manifest.json"
+        assert [key for key in keys if key.endswith(f"/{name}/manifest.json")] == [manifest]
+        data = json.load(s3.get_object(Bucket=BUCKET, Key=manifest)["Body"])["data"]
+        stored = s3.get_object(Bucket=BUCKET, Key=f"{status['path']}/{data['file']}")["Body"].read()
+    assert hashlib.sha256(stored).hexdigest() == data["sha256"]
     return status
 
 
@@ -91,7 +100,7 @@ def _first(names: list[str]) -> str:
 
 
 DELETIONS = [(kind, seconds) for seconds in (0.5, 1, 1.5, 2, 2.5, 3, 4, 5, 6, 8) for kind in (Kind.POD, Kind.JOB)]
-FEW = [(Kind.POD, 1), (Kind.JOB, 2.5), (Kind.POD, 4)]
+FEW = [(kind, seconds) for kind, seconds in DELETIONS if seconds in {1, 2.5, 4}]
 
 
 @pytest.mark.repeated("deletion", DELETIONS, few=FEW)
@@ -231,9 +240,11 @@ def test_an_upgrade_to_another_minor_version_waits_for_a_backup(cluster: Cluster
     orders.change(version="3.7.3")
 
     def saved() -> str:
+        version = orders.status()["version"]  # first: the backup may complete between the two reads
         found = [each for name, each in _backups(orders).items() if name.endswith("-before-3.7.3")]
         assert found, "no backup for the new version"
-        assert found[0].get("status", {}).get("phase") == "Complete" or orders.status()["version"] == "3.6.16"
+        if found[0].get("status", {}).get("phase") != "Complete" and version != "3.6.16":
+            pytest.fail("the upgrade didn't wait for its backup")
         assert found[0].get("status", {}).get("phase") == "Complete", found[0].get("status")
         return str(found[0]["status"]["restoreTest"]["result"])
 

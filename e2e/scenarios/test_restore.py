@@ -2,8 +2,9 @@
 
 import time
 from collections.abc import Iterator
-from typing import Any
+from contextlib import contextmanager
 
+import pyrage
 import pytest
 
 from e2e.cluster import Cluster
@@ -14,26 +15,31 @@ from e2e.support.invariants import all_members_have_the_same_data, has_exactly
 from e2e.support.kube import Json, Kind, Kube, KubeError
 from e2e.support.namespaces import Namespaces
 from e2e.support.operator import Operator
-from e2e.support.store import Store
+from e2e.support.store import Store, secret
 from e2e.support.waiting import eventually
 from etcd_operator.api import API_VERSION
+from etcd_operator.resources.restore_pod import IDENTITY_KEY, RESTORES
 
-RESTORE: Json = {"restore": {"storeName": "prod", "ifMissing": "StartEmpty"}}
+IDENTITY = pyrage.x25519.Identity.generate()
+ENCRYPTION: Json = {"recipients": [str(IDENTITY.to_public())]}
+SOURCE: Json = {"storeName": "prod", "identitySecretName": "backup-key"}
+RESTORE: Json = {"restore": {**SOURCE, "ifMissing": "StartEmpty"}}
 BACKUP: Json = {"storeName": "prod"}
 KEYS = [f"key-{number}" for number in range(50)]
 
 
 @pytest.fixture(scope="module")
 def orders(cluster: Cluster, kube: Kube, namespaces: Namespaces) -> Iterator[EtcdCluster]:
-    """A cluster that started empty, because there was no backup. It has KEYS and a backup of them."""
+    """A cluster that started empty, because there was no backup. It has KEYS and an encrypted backup of them."""
     with namespaces.new("restore") as namespace:
-        Store(kube, namespace).start(cluster)
+        Store(kube, namespace).start(cluster, encryption=ENCRYPTION)
         orders = EtcdCluster(kube, namespace)
         orders.apply(bootstrap=RESTORE, backup=BACKUP).becomes_healthy()
         with orders.etcd() as etcd:
             for key in KEYS:
                 etcd.put(key, key)
         _back_up(orders, "first")
+        kube.apply(secret("backup-key", {IDENTITY_KEY: str(IDENTITY)}), namespace=namespace)
         yield orders
 
 
@@ -59,9 +65,9 @@ def _lose(orders: EtcdCluster) -> int:
     return revision
 
 
-def _comes_back(orders: EtcdCluster, **spec: Any) -> None:
+def _comes_back(orders: EtcdCluster) -> None:
     """Apply the manifest again, and check that the cluster has the data of the backup."""
-    orders.apply(bootstrap=RESTORE, backup=BACKUP, **spec)
+    orders.apply(bootstrap=RESTORE, backup=BACKUP)
     _has_the_data(orders)
 
 
@@ -74,23 +80,29 @@ def _has_the_data(orders: EtcdCluster) -> None:
     assert orders.status()["restore"]["phase"] == "Complete"
 
 
+@contextmanager
+def _without_store(orders: EtcdCluster) -> Iterator[None]:
+    orders.kube.delete(Kind.STORE, orders.namespace, "prod")
+    yield
+    Store(orders.kube, orders.namespace).offer(orders.namespace, encryption=ENCRYPTION)
+
+
 def test_a_deleted_cluster_comes_back_from_the_same_manifest(orders: EtcdCluster) -> None:
     revision = _lose(orders)
     _comes_back(orders)
     with pytest.raises(KubeError, match="required revision has been compacted"):
         etcdctl(orders, "watch", "key", "--prefix", f"--rev={revision}", member=orders.members()[0])
-    events = {event["reason"] for event in orders.kube.list(Kind.EVENT, orders.namespace)}
-    assert {"FindBackup", "RestoreBackup", "CompleteRestore"} <= events
-    with writing(orders):
-        orders.kube.delete(Kind.STORE, orders.namespace, "prod")
+    events = orders.kube.list(Kind.EVENT, orders.namespace, fields=f"involvedObject.uid={orders.uid()}")
+    reasons = [event["reason"] for event in sorted(events, key=lambda event: event["eventTime"])]
+    assert reasons.index("FindBackup") < reasons.index("RestoreBackup") < reasons.index("CompleteRestore")
+    with _without_store(orders), writing(orders):
         for members in (5, 3):
             orders.scale(members)
             orders.becomes_healthy()
             has_exactly(orders, members)
 
 
-def test_a_second_restore_continues_the_history_of_the_first(orders: EtcdCluster, cluster: Cluster, kube: Kube) -> None:
-    Store(kube, orders.namespace).start(cluster)
+def test_a_second_restore_continues_the_history_of_the_first(orders: EtcdCluster) -> None:
     _back_up(orders, "second")
     first = orders.status()["restore"]["newRevision"]
     _lose(orders)
@@ -125,19 +137,39 @@ def _are_kept(orders: EtcdCluster) -> None:
 @pytest.mark.parametrize(
     ("settings", "reason", "message"),
     [
-        ({"path": "shop/nobody"}, "BackupNotFound", "there is no backup at shop/nobody"),
+        ({"path": "shop/missing"}, "BackupNotFound", "there is no backup at shop/missing"),
         ({"storeName": "elsewhere"}, "StoreUnavailable", "there is no EtcdBackupStore elsewhere"),
     ],
 )
 def test_what_prevents_a_restore_is_reported(orders: EtcdCluster, settings: Json, reason: str, message: str) -> None:
     other = EtcdCluster(orders.kube, orders.namespace, f"other-{reason.lower()}")
-    other.apply(replicas=1, bootstrap={"restore": {"storeName": "prod", **settings}})
+    other.apply(replicas=1, bootstrap={"restore": {**SOURCE, **settings}})
     other.becomes_blocked(reason, message)
     assert other.claims() == []
     path = f"{orders.namespace}/{orders.name}"
     other.change(bootstrap={"restore": {"storeName": "prod", "path": path}})
     _has_the_data(other)
     other.delete()
+
+
+def test_a_restore_in_another_namespace_reports_a_wrong_key_and_an_outage_of_the_store_and_continues(
+    orders: EtcdCluster, kube: Kube, namespace: str
+) -> None:
+    store, copy = Store(kube, orders.namespace), EtcdCluster(kube, namespace)
+    store.offer(namespace)
+    kube.apply(secret("backup-key", {IDENTITY_KEY: str(pyrage.x25519.Identity.generate())}), namespace=namespace)
+    copy.apply(replicas=1, bootstrap={"restore": {**SOURCE, "path": f"{orders.namespace}/{orders.name}"}})
+    copy.becomes_blocked("BackupRejected", "identitySecretName")
+    with store.unreachable():
+
+        def the_next_attempt_fails_at_the_store() -> None:
+            kube.kubectl(f"--namespace={namespace}", "delete", "pod", f"--selector={RESTORES}")
+            copy.becomes_blocked("StoreUnavailable", within=60)
+
+        # An attempt that starts before kube-proxy has applied the change still fails because of the key.
+        eventually(the_next_attempt_fails_at_the_store)
+        kube.apply(secret("backup-key", {IDENTITY_KEY: str(IDENTITY)}), namespace=namespace)
+    _has_the_data(copy)
 
 
 @pytest.mark.repeated("pause", (0.5, 1, 1.5, 2, 2.5, 3, 4), few=(2,))
@@ -162,6 +194,28 @@ def test_a_restore_completes_even_if_the_operator_is_killed(
         time.sleep(pause)
         operator.kill_leader()
     _has_the_data(orders)
+
+
+@pytest.mark.serial
+def test_a_new_operator_repairs_and_restarts_a_restored_cluster_without_its_store(
+    orders: EtcdCluster, operator: Operator
+) -> None:
+    if "restore" not in orders.status():  # the previous test has restored it, unless it failed
+        _lose(orders)
+        _comes_back(orders)
+    first = orders.members()[0]
+
+    def replaced() -> None:
+        assert first not in orders.members()
+
+    with _without_store(orders), writing(orders):
+        operator.kill_leader()
+        for kind in (Kind.CLAIM, Kind.POD):
+            orders.kube.delete(kind, orders.namespace, first)
+        eventually(replaced)
+        orders.change(etcd={"snapshotCount": 5000})
+        _has_the_data(orders)
+    assert all("--snapshot-count=5000" in pod["spec"]["containers"][0]["args"] for pod in orders.pods())
 
 
 @pytest.mark.serial

@@ -54,6 +54,14 @@ def application(
     }
 
 
+def watcher(cluster: str, *, name: str, version: str, key: str) -> Json:
+    """Return a Pod that prints each change of `key` in a cluster without TLS. It reconnects until etcd cancels it."""
+    pod = application(cluster, name=name, version=version, key=key, value="", tls=ClientTLS.OFF)
+    del pod["spec"]["initContainers"]
+    pod["spec"]["containers"][0]["command"] = ["/usr/local/bin/etcdctl", "watch", key]
+    return pod
+
+
 def output(kube: Kube, namespace: str, pod: str, *, within: float = DEADLINE) -> str:
     """Wait for an application's Pod to succeed, and return its output. Raises AssertionError at once if it fails."""
 

@@ -1,7 +1,13 @@
 """An S3 server in a namespace, and an EtcdBackupStore that uses it."""
 
 import json
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
+from typing import Any
+
+import boto3.session
+from botocore.config import Config
 
 from e2e.cluster import Cluster
 from e2e.support.kube import Json, Kind, Kube
@@ -42,7 +48,26 @@ class Store:
             "metadata": {"name": self.name},
             "spec": {"s3": s3, "credentialsSecretName": "s3-credentials", **spec},
         }
-        self.kube.apply([_secret("s3-credentials", KEYS), store], namespace=namespace)
+        self.kube.apply([secret("s3-credentials", KEYS), store], namespace=namespace)
+
+    @contextmanager
+    def client(self) -> Iterator[Any]:
+        """Yield boto3's client of the server, once it has created the bucket."""
+        address = self.kube.get(Kind.POD, self.namespace, NAME)["status"]["podIP"]
+        session = boto3.session.Session(*KEYS.values(), region_name="us-east-1")
+        config = Config(request_checksum_calculation="when_required", proxies={})
+        with closing(session.client("s3", endpoint_url=f"http://{address}:{PORT}", config=config)) as client:
+            client.get_waiter("bucket_exists").wait(Bucket=BUCKET)
+            yield client
+
+    @contextmanager
+    def unreachable(self) -> Iterator[None]:
+        """Refuse new connections to the server during the block. It keeps its data."""
+        self.kube.patch(Kind.SERVICE, self.namespace, NAME, {"spec": {"selector": {"app": "none"}}})
+        try:
+            yield
+        finally:
+            self.kube.patch(Kind.SERVICE, self.namespace, NAME, {"spec": {"selector": {"app": NAME}}})
 
     def _is_ready(self) -> None:
         pod = self.kube.get(Kind.POD, self.namespace, NAME)
@@ -98,11 +123,12 @@ def _server(image: str) -> list[Json]:
     }
     service = {"selector": {"app": NAME}, "ports": [{"port": PORT}]}
     return [
-        _secret("s3-config", {"s3.json": json.dumps({"identities": [identity]})}),
+        secret("s3-config", {"s3.json": json.dumps({"identities": [identity]})}),
         {"apiVersion": "v1", "kind": "Service", "metadata": {"name": NAME}, "spec": service},
         pod,
     ]
 
 
-def _secret(name: str, texts: dict[str, str]) -> Json:
+def secret(name: str, texts: dict[str, str]) -> Json:
+    """Return a Secret with these keys and values."""
     return {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": texts}

@@ -1,0 +1,138 @@
+"""New clusters start from snapshot files that etcdctl has saved from an etcd outside Kubernetes."""
+
+import json
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+
+import grpc
+import pytest
+
+from e2e.cluster import Cluster
+from e2e.support.application import watcher
+from e2e.support.clusters import VERSION, EtcdCluster
+from e2e.support.invariants import all_members_have_the_same_data, has_exactly
+from e2e.support.kube import Json, Kind, Kube
+from e2e.support.namespaces import Namespaces
+from e2e.support.store import BUCKET, Store
+from e2e.support.waiting import eventually
+from etcd_operator.resources.ownership import CLUSTER
+from tests.integration.backup import etcd_process
+
+QUOTA_MIB = 16
+
+PLAIN: Json = {"restore": {"storeName": "prod", "path": "plain.db"}}
+FULL: Json = {"restore": {"storeName": "prod", "path": "full.db"}}
+
+ONE_POD: Json = {
+    "podAntiAffinity": {
+        "requiredDuringSchedulingIgnoredDuringExecution": [
+            {"labelSelector": {"matchLabels": {CLUSTER: "orders"}}, "topologyKey": "kubernetes.io/os"}
+        ]
+    }
+}
+"""An affinity with which only one Pod of the cluster gets a node, so that the restore can't complete."""
+
+
+@pytest.fixture(scope="module")
+def store(
+    cluster: Cluster, kube: Kube, namespaces: Namespaces, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Store]:
+    """A store with the snapshots of `_save_snapshots`."""
+    folder = tmp_path_factory.mktemp("snapshots")
+    _save_snapshots(folder)
+    with namespaces.new("snapshot-files") as namespace:
+        store = Store(kube, namespace)
+        store.start(cluster)
+        with store.client() as s3:
+            for file in folder.glob("*.db"):
+                s3.put_object(Bucket=BUCKET, Key=file.name, Body=file.read_bytes())
+        yield store
+
+
+def _save_snapshots(folder: Path) -> None:
+    """Save plain.db with one key, and full.db, which also has authentication, NOSPACE and mostly free pages."""
+    with etcd_process.running(VERSION, folder, quota=QUOTA_MIB * 2**20) as etcd:
+        etcd.ctl("put", "order", "saved")
+        etcd.ctl("snapshot", "save", str(folder / "plain.db"))
+        with pytest.raises(grpc.RpcError, match="database space exceeded"):
+            etcd_process.fill(etcd, keys=10 * QUOTA_MIB, size=2**19, prefix="filler")
+        revision = json.loads(etcd.ctl("del", "--prefix", "filler", "--write-out=json"))["header"]["revision"]
+        etcd.ctl("compact", "--physical", str(revision))
+        assert "NOSPACE" in etcd.ctl("alarm", "list")
+        for user in ("root", "orders-client"):
+            etcd.ctl("user", "add", f"{user}:not-a-secret")
+            etcd.ctl("user", "grant-role", user, "root")
+        etcd.ctl("auth", "enable")
+        etcd.ctl("snapshot", "save", str(folder / "full.db"), "--user=root:not-a-secret")
+
+
+@pytest.fixture
+def orders(store: Store, kube: Kube, namespace: str) -> EtcdCluster:
+    """The EtcdCluster of this scenario, in a namespace that can use the store. It isn't created yet."""
+    store.offer(namespace)
+    return EtcdCluster(kube, namespace)
+
+
+def _has_the_data(orders: EtcdCluster) -> None:
+    orders.becomes_healthy()
+    with orders.etcd() as etcd:
+        assert etcd.get("order") == "saved"
+    all_members_have_the_same_data(orders)
+
+
+def test_a_full_database_with_authentication_accepts_writes_after_its_restore(orders: EtcdCluster) -> None:
+    _has_the_data(orders.apply(replicas=1, bootstrap=FULL, etcd={"quota": f"{QUOTA_MIB}Mi"}))
+    with orders.etcd() as etcd:
+        etcd.put("large", "x" * 2**20)
+
+
+def test_a_watching_client_gets_an_error_each_time_that_the_same_snapshot_is_restored(
+    orders: EtcdCluster, kube: Kube
+) -> None:
+    """Without TLS, because the new CA would keep the client from connecting at all."""
+    restore = partial(orders.apply, replicas=1, bootstrap=PLAIN, tls={"client": "Off"})
+
+    def receives_changes(pod: str) -> None:
+        with orders.etcd() as etcd:
+            etcd.put("order", "changed")
+        assert "changed" in kube.log(orders.namespace, pod)
+
+    def is_canceled(pod: str) -> None:
+        assert "required revision has been compacted" in kube.log(orders.namespace, pod)
+
+    _has_the_data(restore())
+    for pod in ("first", "second"):
+        kube.create(Kind.POD, orders.namespace, watcher(orders.name, name=pod, version=VERSION, key="order"))
+        eventually(partial(receives_changes, pod), every=1)
+        orders.delete()
+        orders.becomes_gone()
+        _has_the_data(restore())
+        eventually(partial(is_canceled, pod), every=1)
+
+
+def test_another_member_is_restored_each_time_that_the_first_one_loses_its_volume(orders: EtcdCluster) -> None:
+    lost: list[str] = []
+
+    def first_member(phases: set[str], *, bootstrapped: bool) -> str:
+        status = orders.status()
+        (member,) = status["membership"]["voters"]
+        assert member not in lost
+        assert status["restore"]["phase"] in phases, status["plan"]
+        assert status.get("clusterID") or not bootstrapped, status["plan"]
+        assert orders.claim(member)["status"]["phase"] == "Bound"
+        return str(member)
+
+    orders.apply(bootstrap=PLAIN, pod={"affinity": ONE_POD})
+    for moment in (
+        partial(first_member, {"Restoring", "Joining"}, bootstrapped=False),
+        partial(first_member, {"Joining"}, bootstrapped=False),
+        partial(first_member, {"Joining"}, bootstrapped=True),
+    ):
+        lost.append(eventually(moment))
+        for kind in (Kind.CLAIM, Kind.POD):
+            orders.kube.delete(kind, orders.namespace, lost[-1])
+    orders.change(pod={"affinity": None})
+    _has_the_data(orders)
+    assert not set(lost) & set(orders.members())
+    has_exactly(orders, 3)
