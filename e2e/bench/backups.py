@@ -136,7 +136,7 @@ def _setup(mib: int = SIZE) -> Iterator[Setup]:
         folder = Path(name)
         (folder / "store").mkdir()
         with (
-            etcd_process.running(VERSION, folder, quota=8 * 1024 * MIB) as etcd,
+            etcd_process.running(VERSION, folder, quota=8 * 1024 * MIB, fsync=True) as etcd,
             seaweedfs.running(folder / "store") as store,
         ):
             fill(etcd, mib)

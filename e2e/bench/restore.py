@@ -81,7 +81,7 @@ def _backups(bench: Bench) -> Iterator[Setup]:
         store.offer(NAMESPACE)
         address = bench.kube.get(Kind.SERVICE, namespace, NAME)["spec"]["clusterIP"]
         os.environ |= KEYS
-        with etcd_process.running(VERSION, folder, quota=_QUOTA) as etcd:
+        with etcd_process.running(VERSION, folder, quota=_QUOTA, fsync=True) as etcd:
             setup = Setup(etcd, Location(BUCKET, endpoint_url=f"http://{address}:{PORT}"), folder)
             for size, mib in (("small", SMALL), ("large", SIZE)):
                 fill(etcd, mib)

@@ -210,6 +210,7 @@ class Server:
                 f"--initial-advertise-peer-urls={self.peer_url}",
                 f"--listen-client-urls={self._scheme}://127.0.0.1:{self.client_port}",
                 f"--advertise-client-urls={self._scheme}://127.0.0.1:{self.client_port}",
+                "--unsafe-no-fsync",  # an fsync can take seconds, and only a power cut would need it
                 *self._tls_arguments(),
                 *flags_of(self.version).corruption_checks,
                 *_initial_arguments(initial_cluster, state=state),

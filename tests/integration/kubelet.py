@@ -191,7 +191,8 @@ class Running:
         """Start etcd with the environment and files of the current Secret."""
         body = self._find(ETCD_CONTAINER)
         self.stop()
-        self._container = self._create(body["image"], body)
+        # An fsync can take seconds, and only a power cut would need it.
+        self._container = self._create(body["image"], body, environment={"ETCD_UNSAFE_NO_FSYNC": "true"})
         self._container.start()
 
     def stop(self) -> None:

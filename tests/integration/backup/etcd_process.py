@@ -60,8 +60,13 @@ class Cluster:
 
 
 @contextmanager
-def running(version: str, folder: Path, *, size: int = 1, tls: bool = False, quota: int = 0) -> Iterator[Cluster]:
-    """Run a cluster of `size` members with their data in `folder`. A `quota` of 0 bytes is etcd's default."""
+def running(
+    version: str, folder: Path, *, size: int = 1, tls: bool = False, quota: int = 0, fsync: bool = False
+) -> Iterator[Cluster]:
+    """Run a cluster of `size` members with their data in `folder`. A `quota` of 0 bytes is etcd's default.
+
+    Only benchmarks need `fsync`. On a busy machine it can take longer than etcd's request timeout.
+    """
     ports = free_ports(2 * size)
     clients = [f"{'https' if tls else 'http'}://127.0.0.1:{port}" for port in ports[:size]]
     peers = [f"http://127.0.0.1:{port}" for port in ports[size:]]
@@ -73,7 +78,7 @@ def running(version: str, folder: Path, *, size: int = 1, tls: bool = False, quo
             str(binaries.ensure("etcd", version=version)), f"--name=m{number}", f"--data-dir={folder / f'm{number}'}",
             f"--listen-client-urls={client}", f"--advertise-client-urls={client}", f"--listen-peer-urls={peer}",
             f"--initial-advertise-peer-urls={peer}", f"--initial-cluster={initial}",
-            f"--quota-backend-bytes={quota}", *arguments,
+            f"--quota-backend-bytes={quota}", f"--unsafe-no-fsync={not fsync}", *arguments,
         ]  # fmt: skip
         with (folder / f"m{number}.log").open("wb") as log:
             processes.append(subprocess.Popen(command, stdout=log, stderr=log, env={"PATH": os.defpath}))

@@ -5,6 +5,7 @@ One follower of three is killed. Each test starts it with a copy of its data tha
 
 import shutil
 import socket
+import subprocess
 from collections.abc import AsyncIterator, Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
@@ -58,13 +59,13 @@ class KilledFollower:
         """Replace its data with a copy of `data`."""
         self.server.close()
         shutil.rmtree(self.server.data)
-        shutil.copytree(data, self.server.data)
+        copy_sparse(data, self.server.data)
 
     def keep(self, data: Path) -> None:
         """Kill it, and save a copy of its data in `data`."""
         self.server.kill()
         shutil.rmtree(data, ignore_errors=True)
-        shutil.copytree(self.server.data, data)
+        copy_sparse(self.server.data, data)
 
     def start(self, *arguments: str) -> None:
         """Start it as its Pod does."""
@@ -74,6 +75,11 @@ class KilledFollower:
         """Start it, and return the end of its log when it has exited."""
         self.start(*arguments)
         return await end_of_log(self.server)
+
+
+def copy_sparse(source: Path, target: Path) -> None:
+    """Copy a data directory without writing the 128 MB of zeros that etcd preallocates for its log."""
+    subprocess.run(["cp", "--archive", "--sparse=always", source, target], check=True)
 
 
 async def end_of_log(server: Server) -> str:
@@ -104,6 +110,7 @@ async def member(version: Version, tmp_path_factory: pytest.TempPathFactory) -> 
         await write(client, member, EARLY)
         member.keep(member.before)
         follower.start(NOT_NAMED, arguments=["--snapshot-count=20"])
+        await healthy(client, follower)
         await write(client, member, LATE)
         member.keep(member.now)
         yield member
