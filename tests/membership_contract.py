@@ -34,8 +34,11 @@ EXIT_REASONS = (
 )
 """Parts of etcd's log that say why it exited."""
 
-WITHIN = 3.0
-"""Seconds to wait for an answer."""
+WITHIN = 10.0
+"""Seconds to wait for an answer.
+
+Longer than the election timeout: a leader drops all changes for that long while it tries to transfer leadership.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -260,12 +263,19 @@ REMOVED = "permanently removed from the cluster"
 SILENT, SILENT_CHANGE = f"{UNANSWERED}, outcome known", f"{UNANSWERED}, outcome unknown"
 UNSTARTED_LEARNER = "joining (learner) not started"
 
-MEMBER_JOINS = Scenario(
-    "a fourth member joins",
+JUST_STARTED = Scenario(
+    "the cluster has just started",
     3,
     (
         Step("no member can be added right after the start", Add("joining"), Refusal.UNHEALTHY_CLUSTER),
         Step("no voter can be removed right after the start", Remove("other"), Refusal.UNHEALTHY_CLUSTER),
+    ),
+)
+
+MEMBER_JOINS = Scenario(
+    "a fourth member joins",
+    3,
+    (
         Step("the members have been connected for a while", Rest()),
         Step("a voter can't be promoted", Promote("follower"), Refusal.NOT_A_LEARNER),
         Step("an unlisted member can't be promoted", Promote(UNKNOWN), Refusal.MEMBER_NOT_FOUND),
@@ -385,4 +395,4 @@ FIVE = Scenario(
     ),
 )
 
-SCENARIOS = (MEMBER_JOINS, ONE_DOWN, LEADER_REMOVED, DATA_LOST, FIVE)
+SCENARIOS = (JUST_STARTED, MEMBER_JOINS, ONE_DOWN, LEADER_REMOVED, DATA_LOST, FIVE)

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import re
 import ssl
 import time
 import urllib.request
@@ -26,7 +27,14 @@ from tests.integration.ports import free_ports
 
 VERSIONS = tuple(parse_version(release) for release in versions.ETCD.values())
 
-_DEADLINE = 30.0
+STABLE_LEADER = ("--election-timeout=5000",)
+"""For tests that need the leader to stay. On a busy machine, heartbeats may be missing for more than a second."""
+
+_CONNECTED_WITHIN = 2.0
+"""Seconds in which healthy members connect to each other. If they don't, they never will."""
+
+_ACTIVE = re.compile(r'^etcd_network_active_peers\{.*Remote="([0-9a-f]+)"\} ([01])$', re.MULTILINE)
+_DEADLINE = 60.0
 _T = TypeVar("_T")
 
 # `Lab` removes its containers itself, and Testcontainers' reaper would need another image.
@@ -278,6 +286,11 @@ class Server:
         status: dict[str, Any] = json.loads(self._http("debug/vars"))["raft.status"]
         return status
 
+    async def active_peers(self) -> dict[int, bool]:
+        """Return whether it is connected to each other member, by ID."""
+        metrics = await asyncio.to_thread(self._http, "metrics")
+        return {int(member, 16): active == "1" for member, active in _ACTIVE.findall(metrics.decode())}
+
     def _http(self, path: str, body: bytes | None = None) -> bytes:
         """Return the response of the client port to a GET, or to a POST if there is a body."""
         context = None
@@ -351,6 +364,29 @@ class Lab:
             server.start(servers, arguments=arguments)
         return servers
 
+    async def connected_cluster(
+        self,
+        client: EtcdClient,
+        version: Version,
+        size: int,
+        *,
+        authorities: CAs | None = None,
+        arguments: Sequence[str] = (),
+    ) -> list[Server]:
+        """Return a new cluster whose members are healthy and connected to each other.
+
+        A member may consider another one disconnected indefinitely (etcd-io/etcd#14523, test_held_for_gone.py). Then
+        another cluster is started.
+        """
+        while True:
+            servers = await asyncio.to_thread(self.cluster, version, size, authorities=authorities, arguments=arguments)
+            for server in servers:
+                await healthy(client, server)
+            if await _are_connected(servers):
+                return servers
+            for server in servers:
+                await asyncio.to_thread(server.close)
+
     def close(self) -> None:
         """Stop all servers."""
         for server in self.servers:
@@ -373,6 +409,20 @@ def tls_context(directory: Path, ca: bytes, shown: pki.KeyPair | None) -> ssl.SS
 def initial_cluster(servers: Iterable[Server]) -> str:
     """Return the value of `--initial-cluster` for these members."""
     return ",".join(f"{server.name}={server.peer_url}" for server in servers)
+
+
+async def _are_connected(servers: Sequence[Server]) -> bool:
+    """Return whether each server connects to all others in time."""
+
+    async def all_connected() -> None:
+        for server in servers:
+            assert sum((await server.active_peers()).values()) == len(servers) - 1
+
+    try:
+        await until(all_connected, within=_CONNECTED_WITHIN)
+    except AssertionError:
+        return False
+    return True
 
 
 def _initial_arguments(members: Iterable[Server] | str | None, *, state: str) -> tuple[str, ...]:

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
-from tests.integration.etcd_servers import VERSIONS, CAs, Lab, Server, ensure_images, healthy
+from tests.integration.etcd_servers import STABLE_LEADER, VERSIONS, CAs, Lab, Server, ensure_images
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -56,10 +56,7 @@ async def trio(
     lab = Lab(tmp_path_factory.mktemp("trio"))
     client = GrpcEtcdClient()
     try:
-        servers = lab.cluster(version, 3, authorities=authorities)
-        for server in servers:
-            await healthy(client, server)
-        yield servers
+        yield await lab.connected_cluster(client, version, 3, authorities=authorities, arguments=STABLE_LEADER)
     finally:
         await client.close()
         lab.close()

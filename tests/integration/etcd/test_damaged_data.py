@@ -16,7 +16,7 @@ import pytest
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
 from etcd_operator.observe.corruption import corruption_reason
-from tests.integration.etcd_servers import Lab, Server, healthy, leader_of, until
+from tests.integration.etcd_servers import STABLE_LEADER, Lab, Server, healthy, leader_of, until
 
 WITHIN = 30.0
 KEPT_LINES, KEPT_BYTES = 80, 2048
@@ -98,9 +98,8 @@ async def member(version: Version, tmp_path_factory: pytest.TempPathFactory) -> 
     """A follower that was killed. Tests must leave its peers unchanged."""
     lab, client = Lab(tmp_path_factory.mktemp("follower")), GrpcEtcdClient()
     try:
-        servers = [lab.server(version, f"m{number}") for number in range(3)]
-        for server in servers:
-            server.start(servers, arguments=["--snapshot-count=20"])
+        # A new leader wouldn't know which entries the follower had acknowledged.
+        servers = lab.cluster(version, 3, arguments=["--snapshot-count=20", *STABLE_LEADER])
         for server in servers:
             await healthy(client, server)
         leader = await leader_of(client, servers)

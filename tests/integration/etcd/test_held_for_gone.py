@@ -15,7 +15,7 @@ import pytest
 from etcd_operator.etcd.errors import Refusal
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
-from tests.integration.etcd_servers import Lab, Server, healthy, refused, until
+from tests.integration.etcd_servers import STABLE_LEADER, Lab, Server, healthy, refused, until
 from tests.integration.ports import free_ports
 
 WITHIN = 30.0
@@ -105,8 +105,8 @@ async def test_a_leader_may_reject_changes_indefinitely_that_another_member_acce
     restarted.peer_port = port
     listens = (f"--listen-peer-urls=http://127.0.0.1:{link.destination}",)
     trio = (leader, other, restarted)
-    leader.start(trio)
-    other.start(trio)
+    leader.start(trio, arguments=STABLE_LEADER)
+    other.start(trio, arguments=STABLE_LEADER)
     await healthy(client, leader)
     # The first two have elected one of them before the third one starts.
     if (status := await client.status(leader.endpoint(), within=WITHIN)).leader_id != status.member_id:

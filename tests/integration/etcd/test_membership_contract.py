@@ -1,9 +1,7 @@
 """Real etcd answers each change of its member list as the contract says (tests/membership_contract.py)."""
 
 import asyncio
-import re
 import shutil
-import urllib.request
 from dataclasses import dataclass, field
 from typing import NoReturn
 
@@ -14,6 +12,7 @@ from etcd_operator.etcd.errors import EtcdError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
 from tests.integration.etcd_servers import (
+    STABLE_LEADER,
     Lab,
     Server,
     accepts_changes,
@@ -24,9 +23,9 @@ from tests.integration.etcd_servers import (
     until,
 )
 from tests.membership_contract import (
-    DATA_LOST,
     EXIT_REASONS,
     INITIAL_MEMBERS,
+    JUST_STARTED,
     RUNS,
     SCENARIOS,
     WITHIN,
@@ -36,15 +35,6 @@ from tests.membership_contract import (
 
 QUICK = 0.2
 """Seconds for one attempt, if a call is repeated until it succeeds."""
-
-CONNECTED_WITHIN = 2.0
-"""Seconds in which healthy members connect to each other. If they don't, they never will."""
-
-
-NO_ELECTIONS = ("--election-timeout=5000",)
-"""On a busy machine, heartbeats may be missing for longer than etcd's default of one second."""
-
-_ACTIVE = re.compile(r'^etcd_network_active_peers\{.*Remote="([0-9a-f]+)"\} ([01])$', re.MULTILINE)
 
 
 @dataclass(slots=True)
@@ -60,27 +50,12 @@ class RealStage:
 
     async def found(self, count: int) -> None:
         """See `Stage.found`."""
-        servers = await self._connected(count)
+        servers = await self.lab.connected_cluster(self.client, self.version, count, arguments=self.arguments)
         leader = await leader_of(self.client, servers)
         self.servers = dict(
             zip(INITIAL_MEMBERS, [leader, *(each for each in servers if each is not leader)], strict=False)
         )
         self.running = set(self.servers)
-
-    async def _connected(self, count: int) -> list[Server]:
-        """Return a new cluster of `count` connected members.
-
-        A member may consider another one disconnected indefinitely (etcd-io/etcd#14523, test_held_for_gone.py). Then
-        another cluster is started.
-        """
-        while True:
-            servers = await asyncio.to_thread(self.lab.cluster, self.version, count, arguments=self.arguments)
-            for server in servers:
-                await healthy(self.client, server)
-            if await _are_connected(servers):
-                return servers
-            for server in servers:
-                await asyncio.to_thread(server.close)
 
     async def kill(self, who: str) -> None:
         """See `Kill`."""
@@ -118,7 +93,8 @@ class RealStage:
 
     async def rest(self) -> None:
         """Wait until all running members would add a member. They are asked to add a known URL, so nothing changes."""
-        for who in self.running:
+        # The leader is last: it silently drops a change until it has applied the previous one, even a rejected one.
+        for who in sorted(self.running, key=lambda who: who == "leader"):
             await accepts_changes(self.client, self._server(who))
 
     def endpoint(self, who: str) -> Endpoint:
@@ -138,7 +114,7 @@ class RealStage:
         assert not (await self.client.status(self.endpoint(who), within=WITHIN)).is_learner, f"{who} is still a learner"
 
     async def _has_noticed(self, who: str, gone: int) -> None:
-        assert (await _active(self._server(who)))[f"{gone:x}"] == "0", f"{who} is still connected to {gone:x}"
+        assert not (await self._server(who).active_peers())[gone], f"{who} is still connected to {gone:x}"
 
     async def _outcome(self, who: str) -> str:
         """Return RUNS, or why the server exited."""
@@ -157,47 +133,26 @@ class RealStage:
         return next((words for words in EXIT_REASONS if words in said), said)
 
 
-async def _are_connected(servers: list[Server]) -> bool:
-    """Return whether each server connects to all others in time."""
-
-    async def all_connected() -> None:
-        for server in servers:
-            active = await _active(server)
-            assert list(active.values()) == ["1"] * (len(servers) - 1), f"{server.name} is connected to {active}"
-
-    try:
-        await until(all_connected, within=CONNECTED_WITHIN)
-    except AssertionError:
-        return False
-    return True
-
-
-async def _active(server: Server) -> dict[str, str]:
-    """Return whether the server is connected to each other member ("1" or "0"), by ID."""
-    text = await asyncio.to_thread(_read, f"http://127.0.0.1:{server.client_port}/metrics")
-    return dict(_ACTIVE.findall(text))
-
-
-def _read(address: str) -> str:
-    with urllib.request.urlopen(address, timeout=WITHIN) as reply:  # noqa: S310 - a server of our own
-        text: bytes = reply.read()
-    return text.decode()
-
-
 @pytest.fixture(scope="module")
 async def results(version: Version, tmp_path_factory: pytest.TempPathFactory) -> dict[str, list[str] | BaseException]:
-    """The outcomes of each play, or its exception. All plays run at the same time, because they mostly wait."""
-    outcomes = await asyncio.gather(
-        *(_run_play(play, version, Lab(tmp_path_factory.mktemp("play"))) for play in SCENARIOS), return_exceptions=True
-    )
-    return {play.name: outcome for play, outcome in zip(SCENARIOS, outcomes, strict=True)}
+    """The outcomes of each play, or its exception.
+
+    Plays run at the same time, because they mostly wait. JUST_STARTED runs alone, because it has only five seconds.
+    """
+    found: dict[str, list[str] | BaseException] = {}
+    for plays in ([JUST_STARTED], [play for play in SCENARIOS if play is not JUST_STARTED]):
+        outcomes = await asyncio.gather(
+            *(_run_play(play, version, Lab(tmp_path_factory.mktemp("play"))) for play in plays), return_exceptions=True
+        )
+        found |= {play.name: outcome for play, outcome in zip(plays, outcomes, strict=True)}
+    return found
 
 
 async def _run_play(play: Scenario, version: Version, lab: Lab) -> list[str]:
     client = GrpcEtcdClient()
     try:
-        # A new leader wouldn't expect the emptied member to have any data, so that member wouldn't panic.
-        arguments = NO_ELECTIONS if play is DATA_LOST else ()
+        # A longer election timeout also delays the first election.
+        arguments = () if play is JUST_STARTED else STABLE_LEADER
         return await perform(RealStage(version, lab, client, arguments), play)
     finally:
         await client.close()
