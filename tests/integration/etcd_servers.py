@@ -10,6 +10,7 @@ import urllib.request
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -20,7 +21,7 @@ from testcontainers.core.container import DockerContainer
 
 from e2e.cluster import engine, images, versions
 from etcd_operator import pki
-from etcd_operator.etcd.client import Endpoint, EtcdClient, Tls
+from etcd_operator.etcd.client import Endpoint, EtcdClient, Member, MemberList, Tls
 from etcd_operator.etcd.errors import EtcdError, Refusal, RefusedError
 from etcd_operator.etcd.versions import Version, flags_of, parse_version
 from tests.integration.ports import free_ports
@@ -34,6 +35,7 @@ _CONNECTED_WITHIN = 2.0
 """Seconds in which healthy members connect to each other. If they don't, they never will."""
 
 _ACTIVE = re.compile(r'^etcd_network_active_peers\{.*Remote="([0-9a-f]+)"\} ([01])$', re.MULTILINE)
+_ATTEMPT = 10.0
 _DEADLINE = 60.0
 _T = TypeVar("_T")
 
@@ -94,6 +96,51 @@ async def accepts_changes(client: EtcdClient, server: "Server") -> None:
         assert (await refused(call)).reason is Refusal.PEER_URL_EXISTS
 
     await until(ask)
+
+
+async def add_member(client: EtcdClient, at: Endpoint, peer_url: str, *, learner: bool) -> Member:
+    """Add a member as soon as etcd accepts that, and return it."""
+    add = partial(client.member_add, at, peer_url, learner=learner, within=_ATTEMPT)
+    if added := await _change(add, if_repeated=Refusal.PEER_URL_EXISTS):
+        return added
+    (member,) = (member for member in (await _members(client, at)).members if peer_url in member.peer_urls)
+    return member
+
+
+async def promote_member(client: EtcdClient, at: Endpoint, member_id: int) -> MemberList:
+    """Promote a learner as soon as etcd accepts that, and return the new member list."""
+    promote = partial(client.member_promote, at, member_id, within=_ATTEMPT)
+    return await _change(promote, if_repeated=Refusal.NOT_A_LEARNER) or await _members(client, at)
+
+
+async def remove_member(client: EtcdClient, at: Endpoint, member_id: int) -> MemberList:
+    """Remove a member as soon as etcd accepts that, and return the new member list."""
+    remove = partial(client.member_remove, at, member_id, within=_ATTEMPT)
+    return await _change(remove, if_repeated=Refusal.MEMBER_NOT_FOUND) or await _members(client, at)
+
+
+async def _change(call: Callable[[], Awaitable[_T]], *, if_repeated: Refusal) -> _T | None:
+    """Retry a membership change until it has taken effect. Return etcd's response, or None if that was lost.
+
+    The refusal `if_repeated` counts as success only after an attempt with an unknown outcome.
+    """
+    maybe_applied = False
+
+    async def attempt() -> _T | None:
+        nonlocal maybe_applied
+        try:
+            return await call()
+        except EtcdError as error:
+            if maybe_applied and isinstance(error, RefusedError) and error.reason is if_repeated:
+                return None
+            maybe_applied |= error.outcome_unknown
+            raise
+
+    return await until(attempt)
+
+
+async def _members(client: EtcdClient, at: Endpoint) -> MemberList:
+    return await until(partial(client.member_list, at, within=_ATTEMPT))
 
 
 async def in_sync(servers: Sequence["Server"], learner_id: int) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import shutil
 import signal
-from functools import partial
 from typing import TYPE_CHECKING
 
 import pytest
@@ -15,7 +14,7 @@ from etcd_operator.resources import names
 from etcd_operator.resources.pod import FirstStart, InitialClusterState, Restart, member_pod
 from etcd_operator.startcheck.check import ExitCode
 from tests.integration import rendered
-from tests.integration.etcd_servers import until as answer
+from tests.integration.etcd_servers import add_member, promote_member, remove_member
 from tests.integration.rendered import MEMBERS, NEW, WITHIN, Cluster, agreed_list, others, read, write
 from tests.unit.resources.build import IDENTITY, START_CHECK
 
@@ -63,10 +62,10 @@ async def test_a_joining_member_starts_once_etcd_lists_it_and_waits_once_it_is_r
     waits_in_start_check(joining_member, ABSENT)
 
     url = names.peer_url(IDENTITY, JOINING, cluster.spec.tls)
-    learner = await answer(partial(client.member_add, at, url, learner=True, within=WITHIN))
+    learner = await add_member(client, at, url, learner=True)
     assert joining_member.await_start_check() is ExitCode.PASSED
     joining_member.run_etcd()
-    promoted = await answer(partial(client.member_promote, at, learner.id, within=WITHIN))
+    promoted = await promote_member(client, at, learner.id)
     assert [member.is_learner for member in promoted.members if member.id == learner.id] == [False]
     joining_member.await_probe("/readyz")
     assert await read(client, cluster.endpoint(joining_member)) == b"value"
@@ -74,7 +73,7 @@ async def test_a_joining_member_starts_once_etcd_lists_it_and_waits_once_it_is_r
     joining_member.stop()
     joining_member.empty_the_volume()
     assert joining_member.run_start_check() is ExitCode.DATA_LOST
-    await answer(partial(client.member_remove, at, learner.id, within=WITHIN))
+    await remove_member(client, at, learner.id)
     joining_member.begin_start_check()
     waits_in_start_check(joining_member, ABSENT)
     assert joining_member.end_start_check() == 128 + signal.SIGTERM

@@ -1,6 +1,5 @@
 """Every call of the client, answered by real servers over mutual TLS."""
 
-from etcd_operator.etcd.client import Member
 from etcd_operator.etcd.errors import Refusal
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
@@ -8,11 +7,13 @@ from tests.integration.etcd_servers import (
     CAs,
     Lab,
     Server,
+    add_member,
     healthy,
     in_sync,
     initial_cluster,
     leader_of,
     refused,
+    remove_member,
     until,
 )
 
@@ -87,11 +88,7 @@ async def test_a_learner_is_added_started_promoted_and_removed(
     leader = await leader_of(client, trio)
     at = leader.endpoint(cluster_id=(await client.status(leader.endpoint(), within=WITHIN)).cluster_id)
     joining = lab.server(version, "joining", authorities=authorities)
-
-    async def added() -> Member:
-        return await client.member_add(at, joining.peer_url, learner=True, within=WITHIN)
-
-    learner = await until(added)
+    learner = await add_member(client, at, joining.peer_url, learner=True)
     try:
         assert learner.is_learner
         assert not learner.started
@@ -107,7 +104,7 @@ async def test_a_learner_is_added_started_promoted_and_removed(
         assert [member.is_learner for member in promoted.members if member.id == learner.id] == [False]
         await healthy(client, joining)
     finally:
-        remaining = await until(lambda: client.member_remove(at, learner.id, within=WITHIN))
+        remaining = await remove_member(client, at, learner.id)
     assert {member.name for member in remaining.members} == {server.name for server in trio}
 
 

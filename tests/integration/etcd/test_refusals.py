@@ -7,7 +7,18 @@ from etcd_operator.etcd.client import Endpoint, Member
 from etcd_operator.etcd.errors import Refusal, UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
-from tests.integration.etcd_servers import Lab, Server, accepts_changes, failed, healthy, leader_of, refused, until
+from tests.integration.etcd_servers import (
+    Lab,
+    Server,
+    accepts_changes,
+    add_member,
+    failed,
+    healthy,
+    leader_of,
+    refused,
+    remove_member,
+    until,
+)
 
 WITHIN = 30.0
 
@@ -15,11 +26,11 @@ WITHIN = 30.0
 @asynccontextmanager
 async def pending(client: GrpcEtcdClient, at: Endpoint, peer_url: str, *, learner: bool) -> AsyncIterator[Member]:
     """Add a member that never starts, and remove it at the end."""
-    member = await until(lambda: client.member_add(at, peer_url, learner=learner, within=WITHIN))
+    member = await add_member(client, at, peer_url, learner=learner)
     try:
         yield member
     finally:
-        await client.member_remove(at, member.id, within=WITHIN)
+        await remove_member(client, at, member.id)
 
 
 async def test_a_member_added_right_after_the_start_is_rejected_with_a_reason(

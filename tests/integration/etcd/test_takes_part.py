@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from etcd_operator.etcd.client import Endpoint, Member
+from etcd_operator.etcd.client import Endpoint
 from etcd_operator.etcd.errors import UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
@@ -10,10 +10,12 @@ from tests.integration.etcd_servers import (
     CAs,
     Lab,
     Server,
+    add_member,
     healthy,
     in_sync,
     initial_cluster,
     leader_of,
+    remove_member,
     until,
 )
 from tests.integration.ports import free_ports
@@ -58,11 +60,7 @@ async def test_a_learner_can_be_promoted_before_it_serves_clients(
     joining = lab.server(version, "joining", authorities=authorities)
     at, metrics = observed(joining)
     leader = (await leader_of(client, trio)).endpoint()
-
-    async def added() -> Member:
-        return await client.member_add(leader, joining.peer_url, learner=True, within=WITHIN)
-
-    learner = await until(added)
+    learner = await add_member(client, leader, joining.peer_url, learner=True)
     try:
         joining.start(initial_cluster([*trio, joining]), state="existing", arguments=metrics)
         await until_reads_ok(client, at)
@@ -75,7 +73,7 @@ async def test_a_learner_can_be_promoted_before_it_serves_clients(
         assert await client.reads_ok(at, within=WITHIN)
         await healthy(client, joining)
     finally:
-        await until(lambda: client.member_remove(leader, learner.id, within=WITHIN))
+        await remove_member(client, leader, learner.id)
 
 
 async def test_a_member_without_a_quorum_reports_that_it_cannot_read(
