@@ -100,8 +100,8 @@ class OperatorProcess:
         return self.process.wait(30)
 
     def lines(self) -> list[Json]:
-        """Return its log so far."""
-        return [json.loads(line) for line in self.log.read_text().splitlines()]
+        """Return its log so far, without a line that is still being written."""
+        return [json.loads(line) for line in self.log.read_text().split("\n")[:-1]]
 
     def logged(self, event: str, **fields: str) -> bool:
         """Return whether its log has a line with this event and these fields."""

@@ -73,14 +73,14 @@ class Cluster:
         return self.kubelet.start(member_pod(IDENTITY, self.spec, member, start=start, start_check=START_CHECK))
 
     def bootstrap(self) -> list[Running]:
-        """Start all members at once, and disable bootstrap when etcd lists all of them as started.
+        """Start all members at once, and disable bootstrap when each lists all of them as started.
 
-        That can take seconds after `/readyz` succeeds, because each member has to publish its name first.
+        That can take seconds after `/readyz` succeeds, because each member has to publish its client URLs first.
         """
         running = [self.start(member, NEW) for member in MEMBERS]
         for member in running:
             member.await_probe("/readyz")
-        until(partial(self._all_started, running[0]), "all members are listed as started", seconds=DEADLINE)
+            until(partial(self._all_started, member), f"{member.name} lists all as started", seconds=DEADLINE)
         self.disable_bootstrap()
         return running
 
@@ -106,7 +106,7 @@ class Cluster:
             connection = HTTPSConnection(asked.address, names.PEER_PORT, timeout=WITHIN, context=context)
         try:
             connection.request("GET", "/members")
-            return all(member["name"] for member in json.load(connection.getresponse()))
+            return all(member.get("clientURLs") for member in json.load(connection.getresponse()))
         finally:
             connection.close()
 

@@ -186,11 +186,21 @@ def test_a_minimal_cluster_gets_all_its_objects(place: OwnNamespace) -> None:
 def test_a_waiting_cluster_causes_no_writes(place: OwnNamespace) -> None:
     with place.operator() as replica:
         place.settle()
-        before, reconciles = writes(replica), replica.metric("etcd_operator_reconciles_total")
-        eventually(
-            lambda: replica.metric("etcd_operator_reconciles_total") > reconciles + 5, what="a few more reconciles"
-        )
+        before = settled_writes(replica)
+        await_reconciles(replica, 6)
         assert writes(replica) == before
+
+
+def await_reconciles(replica: OperatorProcess, count: int) -> None:
+    """Wait until `count` more reconciles have ended."""
+    wanted = replica.metric("etcd_operator_reconciles_total") + count
+    eventually(lambda: replica.metric("etcd_operator_reconciles_total") >= wanted, what=f"{count} more reconciles")
+
+
+def settled_writes(replica: OperatorProcess) -> float:
+    """Return `writes` after the reconcile that created the Pods has ended, and the next one has reported them."""
+    await_reconciles(replica, 2)
+    return writes(replica)
 
 
 def writes(replica: OperatorProcess) -> float:
@@ -289,7 +299,7 @@ def test_a_leader_that_was_frozen_until_its_lease_expired_writes_nothing(place: 
     with place.operator() as leader:
         place.settle()
         with place.operator() as other:
-            before = writes(leader)
+            before = settled_writes(leader)
             leader.process.send_signal(signal.SIGSTOP)
             eventually(lambda: other.metric(LEADING) == 1, what="the other leads")
             leader.process.send_signal(signal.SIGCONT)

@@ -124,10 +124,13 @@ def test_a_member_does_not_start_on_the_volume_of_another_member(cluster: Cluste
     assert owner.run_start_check() is ExitCode.PASSED
 
 
-def test_the_start_check_waits_until_a_quorum_confirms_that_a_member_never_started(cluster: Cluster) -> None:
+async def test_the_start_check_waits_until_a_quorum_confirms_that_a_member_never_started(
+    cluster: Cluster, client: GrpcEtcdClient
+) -> None:
     first, second = (cluster.start(member, NEW) for member in MEMBERS[:2])
     for member in (first, second):
         member.await_probe("/readyz")
+    await agreed_list(client, cluster.endpoint(first))  # until then, it may list no member as started
     second.stop()
     late = begin(cluster, MEMBERS[2], FirstStart(InitialClusterState.NEW, peers=others(MEMBERS[2])))
     waits_in_start_check(late, UNCONFIRMED)

@@ -21,7 +21,7 @@ from etcd_operator.resources.pod import Restart
 from etcd_operator.resources.restore_pod import PUBLISH, RESTORE, restore_pod
 from etcd_operator.startcheck import publish
 from tests.integration import rendered
-from tests.integration.apiserver import ApiServer
+from tests.integration.apiserver import ApiServer, RefusedError
 from tests.integration.backup import etcd_process
 from tests.integration.etcd_servers import until as answer
 from tests.integration.kubelet import DEADLINE
@@ -157,11 +157,14 @@ def test_a_running_api_server_continues_with_the_restored_data(
             return [found["metadata"]["name"] for found in server.request("GET", f"{maps}?{query}")["items"]]
 
         cached = "resourceVersion=0"
-        until(
-            lambda: server.serves(maps) and "lost" not in names(cached),
-            "the cache has the restored data",
-            seconds=DEADLINE,
-        )
+
+        def is_restored() -> bool:
+            try:
+                return server.serves(maps) and "lost" not in names(cached)
+            except RefusedError:  # the API server may begin to refill its cache at any time
+                return False
+
+        until(is_restored, "the cache has the restored data", seconds=DEADLINE)
         assert "old" in names(cached)
         assert names(cached) == names("")
         expired = server.request("GET", f"{maps}?watch=1&timeoutSeconds=5&resourceVersion={watched}")

@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from deploy.render import NAMESPACE
+from e2e.cluster.waiting import until
 from tests.integration.apiserver import RefusedError
 from tests.integration.deploy.helm import one
 
@@ -83,7 +84,9 @@ def allowed(server: ApiServer, verb: str, what: str, namespace: str) -> bool:
 @pytest.fixture(scope="module")
 def all_namespaces(kubernetes: Programs) -> ApiServer:
     """An API server with the permissions of the default installation."""
-    return _with_permissions(kubernetes)
+    server = _with_permissions(kubernetes)
+    _await_authorizer(server, "shop")
+    return server
 
 
 @pytest.fixture
@@ -91,7 +94,18 @@ def one_namespace(kubernetes: Programs, all_namespaces: ApiServer) -> ApiServer:
     """An API server with the permissions of an installation that watches only the namespace `bank`."""
     kubernetes.kubectl("delete", "clusterrolebinding", f"{NAMESPACE}:etcd-operator")
     _with_permissions(kubernetes, "--set", "watch.namespaces={bank}")
+    until(lambda: not allowed(all_namespaces, "list", "pods", "shop"), "the old binding has no effect", seconds=60)
+    _await_authorizer(all_namespaces, "bank")
     return all_namespaces
+
+
+def _await_authorizer(server: ApiServer, namespace: str) -> None:
+    """Wait until new roles and bindings have reached the cache of the authorizer."""
+    until(
+        lambda: allowed(server, "list", "pods", namespace) and allowed(server, "create", "leases", NAMESPACE),
+        "the operator's roles take effect",
+        seconds=60,
+    )
 
 
 def _with_permissions(kubernetes: Programs, *values: str) -> ApiServer:
