@@ -209,7 +209,7 @@ class Running:
                 container.remove(force=True)
         self._container = self._check = None
 
-    def probe(self, path: str, *, seconds: float = 15.0) -> tuple[int, str]:
+    def probe(self, path: str, *, seconds: float = 30.0) -> tuple[int, str]:
         """Probe etcd as a kubelet does. Return HTTP status and body. Raises OSError if etcd doesn't answer."""
         connection = http.client.HTTPConnection(self.address, METRICS_PORT, timeout=seconds)
         try:

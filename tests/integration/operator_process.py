@@ -78,7 +78,7 @@ class OperatorProcess:
     def get(self, path: str) -> tuple[int, str]:
         """Return the status code and body of the response to a GET; 0 if there is none."""
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.port}{path}", timeout=5) as response:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.port}{path}", timeout=30) as response:
                 return response.status, response.read().decode()
         except urllib.error.HTTPError as error:
             with error:

@@ -19,7 +19,7 @@ import pytest
 
 from etcd_operator import pki
 from etcd_operator.startcheck import peers
-from etcd_operator.startcheck.peers import Question, TLSFiles, ever_started
+from etcd_operator.startcheck.peers import PEER_TIMEOUT, Question, TLSFiles, ever_started
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -45,6 +45,18 @@ NOT_STARTED, STARTED = listed(OWN_URL, started=False), listed(OWN_URL, started=T
 @pytest.fixture(autouse=True)
 def short_poll_interval(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(peers, "POLL_INTERVAL", 0.02)
+
+
+@pytest.fixture(autouse=True)
+def long_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make the timeout so long that a slow machine can't reach it."""
+    monkeypatch.setattr(peers, "PEER_TIMEOUT", 60.0)
+
+
+@pytest.fixture
+def real_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Restore the timeout for tests that wait for it."""
+    monkeypatch.setattr(peers, "PEER_TIMEOUT", PEER_TIMEOUT)
 
 
 @dataclass(slots=True)
@@ -225,6 +237,7 @@ def test_a_joining_member_waits_until_the_cluster_has_bootstrapped() -> None:
         assert check.result is False
 
 
+@pytest.mark.usefixtures("real_timeout")
 def test_a_joining_member_waits_for_an_answer_and_logs_why_there_is_none() -> None:
     port = free_port()
     check = StartCheck(f"http://127.0.0.1:{port}")
@@ -248,20 +261,12 @@ def test_each_reason_for_waiting_is_logged_once() -> None:
         assert said == ["waiting to be listed as a member", "listed as not started; waiting for a quorum to confirm it"]
 
 
-@pytest.fixture
-def long_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Make the timeout so long that a slow machine can't reach it."""
-    monkeypatch.setattr(peers, "PEER_TIMEOUT", 60.0)
-
-
-@pytest.mark.usefixtures("long_timeout")
 def test_the_first_members_of_a_cluster_do_not_wait_for_each_other() -> None:
     started, seconds = first_start(UNREACHABLE, "http://127.0.0.1:2")
     assert not started
     assert seconds < peers.PEER_TIMEOUT / 2
 
 
-@pytest.mark.usefixtures("long_timeout")
 def test_a_first_member_starts_while_its_peers_are_bootstrapping() -> None:
     with listening(Peer([OTHER_NOT_STARTED, NOT_STARTED])) as peer:
         started, seconds = first_start(peer.url, UNREACHABLE)
@@ -269,6 +274,7 @@ def test_a_first_member_starts_while_its_peers_are_bootstrapping() -> None:
     assert seconds < peers.PEER_TIMEOUT / 2
 
 
+@pytest.mark.usefixtures("real_timeout")
 def test_a_first_member_waits_for_a_silent_peer_only_until_the_timeout() -> None:
     with silent_peer() as silent:
         started, seconds = first_start(silent, UNREACHABLE)

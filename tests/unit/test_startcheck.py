@@ -402,5 +402,5 @@ def test_a_start_check_that_waits_exits_on_sigterm(volume: Volume) -> None:
             assert waiting.stdout is not None
             assert "waiting for a member to answer" in waiting.stdout.readline()
             waiting.send_signal(signal.SIGTERM)
-            assert waiting.wait(timeout=5) == 128 + signal.SIGTERM
+            assert waiting.wait(timeout=30) == 128 + signal.SIGTERM
     assert volume.contents() == set()

@@ -54,7 +54,13 @@ class Cluster:
     def ctl(self, *arguments: str) -> str:
         """Run etcdctl, and return its output."""
         program = str(binaries.ensure("etcdctl", version=self.version))
-        command = [program, *self.options(), *arguments]
+        command = [
+            program,
+            *self.options(),
+            f"--dial-timeout={_DEADLINE}s",
+            f"--command-timeout={_DEADLINE}s",
+            *arguments,
+        ]
         done = subprocess.run(command, check=True, capture_output=True, text=True, env={"PATH": os.defpath})
         return done.stdout
 

@@ -93,7 +93,7 @@ def test_data_that_was_corrupted_during_upload_is_sent_again(
 def test_a_save_fails_if_the_store_is_too_slow(
     etcd: Cluster, proxy: Proxy, location: Location, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(saving, "STALL", 1.5)
+    monkeypatch.setattr(saving, "STALL", 5.0)  # etcd must send its snapshot without such a pause
     proxy.inject("UploadPart", repeat(Fault.ENDLESS))
     with pytest.raises(StoreError, match="too slow for this backup: no data was transferred"):
         save(Store(replace(location, endpoint_url=proxy.url)), etcd.access, REQUEST, ignore)

@@ -33,7 +33,9 @@ async def connection(apiserver: ApiServer) -> AsyncIterator[Connection]:
     configuration, calls = Configuration(), list[tuple[str, str, int]]()
     await config.load_kube_config(config_file=str(apiserver.kubeconfig), client_configuration=configuration)
     async with ApiClient(configuration) as api:
-        kube = KubeClient(api, on_call=lambda verb, kind, code: calls.append((verb, kind.value.plural, code)))
+        kube = KubeClient(
+            api, on_call=lambda verb, kind, code: calls.append((verb, kind.value.plural, code)), read_timeout=30
+        )
         yield Connection(kube, calls)
 
 

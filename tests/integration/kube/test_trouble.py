@@ -35,7 +35,7 @@ def client_of(host: str, *, token: str = "", ca: str | None = None) -> ApiClient
 async def answering(
     handler: Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]],
     *,
-    write_timeout: float = 0.5,
+    read_timeout: float = 30,
 ) -> AsyncIterator[tuple[KubeClient, list[int]]]:
     """Run a server with `handler`. Yield a client for it, and the status codes that the client reports."""
     codes: list[int] = []
@@ -53,8 +53,8 @@ async def answering(
             kube = KubeClient(
                 api,
                 on_call=lambda _verb, _kind, code: codes.append(code),
-                read_timeout=0.5,
-                write_timeout=write_timeout,
+                read_timeout=read_timeout,
+                write_timeout=30,
             )
             yield kube, codes
     finally:
@@ -83,7 +83,7 @@ async def test_a_call_ends_at_its_deadline_if_the_server_never_answers() -> None
     async def silent(reader: asyncio.StreamReader, _writer: asyncio.StreamWriter) -> None:
         await reader.read()
 
-    async with answering(silent) as (kube, codes):
+    async with answering(silent, read_timeout=0.5) as (kube, codes):
         async with asyncio.timeout(60):
             with pytest.raises(Unreachable, match="did not answer"):
                 await kube.get(Kind.SECRET, "shop", "orders-client")
@@ -98,7 +98,7 @@ async def test_a_write_has_a_later_deadline_than_a_read() -> None:
         await given_up.wait()
         writer.write(http("201 Created", "{}"))
 
-    async with answering(slow, write_timeout=30) as (kube, codes):
+    async with answering(slow, read_timeout=0.5) as (kube, codes):
         creating = asyncio.create_task(kube.create(Kind.SERVICE, "shop", {}))
         with pytest.raises(Unreachable):
             await kube.get(Kind.SERVICE, "shop", "orders")
@@ -114,7 +114,7 @@ async def test_a_call_ends_at_its_deadline_if_the_response_never_ends() -> None:
         await writer.drain()
         await reader.read()
 
-    async with answering(endless) as (kube, _):
+    async with answering(endless, read_timeout=0.5) as (kube, _):
         with pytest.raises(Unreachable):
             await kube.get(Kind.SECRET, "shop", "orders-client")
 
@@ -128,7 +128,7 @@ async def test_an_incomplete_response_counts_as_unreachable() -> None:
 
 async def test_an_address_without_a_server_is_unreachable() -> None:
     async with client_of("http://127.0.0.1:1") as api:
-        kube = KubeClient(api, on_call=lambda *_: None)
+        kube = KubeClient(api, on_call=lambda *_: None, read_timeout=30)
         with pytest.raises(Unreachable):
             await kube.list(Kind.SECRET, "shop")
 
@@ -193,7 +193,7 @@ async def test_a_404_that_is_not_from_an_api_server_does_not_mean_that_an_object
 
 async def test_an_unknown_token_is_rejected(apiserver: ApiServer) -> None:
     async with client_of(apiserver.url, token=secrets.token_hex(8), ca=str(apiserver.ca)) as api:
-        kube = KubeClient(api, on_call=lambda *_: None)
+        kube = KubeClient(api, on_call=lambda *_: None, read_timeout=30)
         with pytest.raises(Refused) as refused:
             await kube.list(Kind.SECRET, "default")
         assert refused.value.code == 401
@@ -201,7 +201,7 @@ async def test_an_unknown_token_is_rejected(apiserver: ApiServer) -> None:
 
 async def test_a_missing_permission_is_reported(apiserver: ApiServer) -> None:
     async with client_of(apiserver.url, ca=str(apiserver.ca)) as api:
-        kube = KubeClient(api, on_call=lambda *_: None)
+        kube = KubeClient(api, on_call=lambda *_: None, read_timeout=30)
         with pytest.raises(Refused, match='cannot create resource "secrets"') as refused:
             await kube.create(Kind.SECRET, "default", a_secret())
         assert refused.value.code == 403
@@ -209,6 +209,6 @@ async def test_a_missing_permission_is_reported(apiserver: ApiServer) -> None:
 
 async def test_a_server_with_an_untrusted_certificate_is_unreachable(apiserver: ApiServer) -> None:
     async with client_of(apiserver.url, token=apiserver.token) as api:
-        kube = KubeClient(api, on_call=lambda *_: None)
+        kube = KubeClient(api, on_call=lambda *_: None, read_timeout=30)
         with pytest.raises(Unreachable, match=r"(?i)certificate"):
             await kube.list(Kind.SECRET, "default")
