@@ -83,7 +83,7 @@ def broken(
 def changed(blobs: Blobs) -> Blobs:
     """Return the same messages with another byte in the middle."""
     middle = len(blobs) // 2
-    return [*blobs[:middle], b"~" + blobs[middle][1:], *blobs[middle + 1 :]]
+    return [*blobs[:middle], bytes([blobs[middle][0] ^ 1]) + blobs[middle][1:], *blobs[middle + 1 :]]
 
 
 @pytest.mark.parametrize(
