@@ -62,7 +62,7 @@ async def until(condition: Callable[[], Awaitable[_T]], *, within: float = _DEAD
         except Exception:
             if time.monotonic() > deadline:
                 raise
-        await asyncio.sleep(0.02)
+        await asyncio.sleep(0.05)
 
 
 async def healthy(client: EtcdClient, server: "Server") -> None:

@@ -41,11 +41,10 @@ FIRST = MEMBERS[0]
 STORE = StoreSpec("backups", None, None, None, None, None, None, None, ())
 
 
-@pytest.fixture
-def snapshot(version: str, tmp_path: Path) -> tuple[Path, int]:
+@pytest.fixture(scope="module")
+def snapshot(version: str, tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, int]:
     """A snapshot of another cluster with "key", and its revision."""
-    folder = tmp_path / "lost"
-    folder.mkdir()
+    folder = tmp_path_factory.mktemp("lost")
     minor = version.rpartition(".")[0]
     with etcd_process.running(minor, folder) as lost:
         revision = etcd_process.fill(lost, keys=50, size=100_000, prefix="other")

@@ -121,6 +121,7 @@ def _await_all(cluster: Cluster) -> None:
             except EtcdError:
                 if time.monotonic() > deadline:
                     raise
+                time.sleep(0.05)
             else:
                 break
 

@@ -169,7 +169,7 @@ def test_an_interrupted_save_leaves_nothing(
         env=environment(through),
         stderr=subprocess.PIPE,
     )
-    while not proxy.hits:
+    while not proxy.waiting.wait(0.1):
         assert process.poll() is None
     process.send_signal(number)
     _, errors = process.communicate(timeout=30)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import subprocess
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,6 +26,7 @@ OPERATOR_FLAGS = re.findall(r"!k\.matches\('([^']+)'\)", DEFINITION.read_text())
 HIDDEN = "experimental-snapshot-catchup-entries"
 
 
+@cache
 def output(version: Version, *arguments: str) -> str:
     """Return the output of this etcd with arguments that make it exit at once."""
     command = [str(binaries.ensure("etcd", version=str(version))), *arguments]

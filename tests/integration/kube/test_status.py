@@ -34,6 +34,12 @@ OBSERVATIONS: dict[str, Observation] = {
 }
 
 
+@pytest.fixture(scope="module", autouse=True)
+def definition(apiserver: ApiServer) -> None:
+    """Install the CRD."""
+    apiserver.install(DEFINITION)
+
+
 async def written(kube: KubeClient, body: Json, status: Json) -> Json:
     """Write `status` as a reconcile does. Return the cluster as stored."""
     changes = document.patch(body.get("status", {}), status)
@@ -48,10 +54,7 @@ async def written(kube: KubeClient, body: Json, status: Json) -> Json:
 
 
 @pytest.mark.parametrize("seen", OBSERVATIONS.values(), ids=OBSERVATIONS)
-async def test_the_status_is_stored_as_written(
-    kube: KubeClient, namespace: str, apiserver: ApiServer, seen: Observation
-) -> None:
-    apiserver.install(DEFINITION)
+async def test_the_status_is_stored_as_written(kube: KubeClient, namespace: str, seen: Observation) -> None:
     body = await kube.create(Kind.CLUSTER, namespace, a_cluster())
     wanted = status_of(seen)
     stored = (await written(kube, body, wanted))["status"]
@@ -59,10 +62,7 @@ async def test_the_status_is_stored_as_written(
     assert document.patch(stored, status_of(with_status(seen, stored))) == {}
 
 
-async def test_a_new_status_leaves_no_fields_of_the_old_one(
-    kube: KubeClient, namespace: str, apiserver: ApiServer
-) -> None:
-    apiserver.install(DEFINITION)
+async def test_a_new_status_leaves_no_fields_of_the_old_one(kube: KubeClient, namespace: str) -> None:
     body = await kube.create(Kind.CLUSTER, namespace, a_cluster())
     for seen in (STABLE, not_responding(STABLE), without(STABLE, Kind.CLAIM, MEMBERS[1]), STABLE):
         wanted = status_of(with_status(seen, body.get("status", {})))
@@ -70,8 +70,7 @@ async def test_a_new_status_leaves_no_fields_of_the_old_one(
         assert body["status"] == wanted
 
 
-async def test_the_cluster_id_cannot_be_removed(kube: KubeClient, namespace: str, apiserver: ApiServer) -> None:
-    apiserver.install(DEFINITION)
+async def test_the_cluster_id_cannot_be_removed(kube: KubeClient, namespace: str) -> None:
     body = await written(kube, await kube.create(Kind.CLUSTER, namespace, a_cluster()), status_of(STABLE))
     not_bootstrapped = replace(
         STABLE, cluster=replace(STABLE.cluster, record=replace(STABLE.cluster.record, cluster_id=None))
