@@ -45,7 +45,7 @@ def test_backups_are_saved_verified_fetched_and_pruned(bucket: Location, etcd: C
     fetched = run(location, "fetch", "orders", tmp_path / "snapshot.db", f"--identity={key}")
     assert fetched.exit_code == 0, fetched.notes
     pruned = run(location, "prune", "orders", "--keep-last=1").document
-    assert [path.rpartition("/")[2] for path in pruned["deleted"]] == ["first"]
+    assert [path.rpartition("/")[2] for path in pruned["expired"]] == ["first"]
 
 
 @pytest.mark.parametrize(
