@@ -59,13 +59,13 @@ class Metrics:
         )
         self.last_backup = Gauge(
             "etcd_operator_cluster_last_backup_timestamp_seconds",
-            "When the newest backup was stored",
+            "When the newest backup was stored; without one, when the cluster was created",
             _CLUSTER,
             registry=self.registry,
         )
         self.last_tested_backup = Gauge(
             "etcd_operator_cluster_last_tested_backup_timestamp_seconds",
-            "When the newest backup was stored that was restored to test it",
+            "When the newest backup that passed a restore test was stored; without one, when the cluster was created",
             _CLUSTER,
             registry=self.registry,
         )
@@ -74,7 +74,7 @@ class Metrics:
             for name, meaning in (
                 ("duration_seconds", "How long the last backup took to save"),
                 ("size_bytes", "What the last backup takes in the store"),
-                ("restore_seconds", "How long the last restore test took, download included"),
+                ("restore_seconds", "How long the last successful restore test took, download included"),
             )
         )
         self.blocked = Gauge(

@@ -206,7 +206,8 @@ class Backup:
 
     `location` is the bucket and folder. `slot` is the time for which the operator created it, and `version` the version
     of etcd that waits for it. `saved_at` is when the store had the backup. `tested` is whether a restore succeeded,
-    None without a result, and `untested` whether there should be one.
+    None without a result, and `untested` whether there should be one. `save_seconds`, `stored_bytes` and
+    `restore_seconds` are rounded as in the status.
     """
 
     meta: Meta
@@ -219,6 +220,9 @@ class Backup:
     tested: bool | None = None
     untested: bool = False
     message: str = ""
+    save_seconds: float | None = None
+    stored_bytes: int | None = None
+    restore_seconds: float | None = None
 
     @property
     def finished(self) -> bool:

@@ -16,8 +16,7 @@ from etcd_operator.status.backup import build_backup_status
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
-    from etcd_operator.metrics import Metrics
-    from etcd_operator.observation import BackupJob, BackupObservation
+    from etcd_operator.observation import BackupObservation
     from etcd_operator.plan.model import Blocker, Step
     from etcd_operator.resources.pod import StartCheckImage
 
@@ -62,22 +61,9 @@ class BackupReconciler(Reconciler["BackupObservation"]):
             notes=lambda blocked: _notes(seen.status, status(blocked)),
         )
 
-    def report(self, seen: BackupObservation, _: tuple[Blocker, ...], *, saved: bool) -> None:
-        """See `Reconciler.report`."""
-        if saved and seen.job is not None:
-            _measure(self.metrics, (self.namespace, self.cluster), seen.job)
-
     async def execute(self, seen: BackupObservation, step: Step) -> None:
         """See `Reconciler.execute`."""
         await change_object(self.kube, seen.namespace, step)
-
-
-def _measure(metrics: Metrics, labels: tuple[str, str], job: BackupJob) -> None:
-    if job.manifest is not None:
-        metrics.backup_seconds.labels(*labels).set(job.manifest["durationSeconds"])
-        metrics.backup_bytes.labels(*labels).set(job.manifest["data"]["sizeBytes"])
-    if job.test is not None and job.test["passed"]:
-        metrics.restore_seconds.labels(*labels).set(job.test["restoreSeconds"])
 
 
 def _notes(old: Json, new: Json) -> list[Note]:

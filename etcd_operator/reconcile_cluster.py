@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_operator import events
 from etcd_operator.act.execute import Executor
 from etcd_operator.act.membership import MembershipExecutor
+from etcd_operator.api.backup import RestoreTests
 from etcd_operator.observe.backups import Backups
 from etcd_operator.observe.nodes import Nodes
 from etcd_operator.observe.restore import download_progress
@@ -25,9 +26,11 @@ from etcd_operator.status.warnings import warnings
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
+    from datetime import datetime
 
     from etcd_operator.etcd.client import EtcdClient
-    from etcd_operator.observation import Observation
+    from etcd_operator.metrics import Metrics
+    from etcd_operator.observation import Backup, Observation
     from etcd_operator.plan.model import Blocker, Step
     from etcd_operator.resources.pod import StartCheckImage
 
@@ -118,18 +121,41 @@ class ClusterReconciler(Reconciler["Observation"]):
         elif seen.cluster.record.bootstrapped:
             self.metrics.failure_tolerance.labels(*labels).set(state.failure_tolerance)
         self.metrics.blocked.labels(*labels).set(len(blocked))
-        backups = backup_health(seen)
-        self.metrics.backup_healthy.labels(*labels).set(int(backups.healthy is True))
-        for gauge, last in (
-            (self.metrics.last_backup, backups.last),
-            (self.metrics.last_tested_backup, backups.last_tested),
-        ):
-            if last is not None and last.saved_at is not None:
-                gauge.labels(*labels).set(last.saved_at.timestamp())
+        _measure_backups(self.metrics, labels, seen)
         leader = health.leader_id(seen)
         if leader and self._leader and leader != self._leader:
             self.metrics.leader_changes.labels(*labels).inc()
         self._leader = leader or self._leader
+
+
+def _measure_backups(metrics: Metrics, labels: tuple[str, str], seen: Observation) -> None:
+    """Set the backup metrics from the cluster's EtcdBackups. While they can't be read, times and sizes stay.
+
+    Until there is a backup, ages count from the cluster's creation. An alert on the age then fires for a cluster that
+    never had a backup, but not for a new one.
+    """
+    backups, settings = backup_health(seen), seen.cluster.spec.backup
+    metrics.backup_healthy.labels(*labels).set(int(backups.healthy is True))
+    if backups.healthy is None:
+        return
+    last, tested, created = backups.last, backups.last_tested, seen.cluster.created
+    expects_tests = settings is not None and settings.restore_test is not RestoreTests.NEVER
+    for gauge, value in (
+        (metrics.last_backup, _saved_at(last, default=created if settings else None)),
+        (metrics.last_tested_backup, _saved_at(tested, default=created if expects_tests else None)),
+        (metrics.backup_seconds, last.save_seconds if last else None),
+        (metrics.backup_bytes, last.stored_bytes if last else None),
+        (metrics.restore_seconds, tested.restore_seconds if tested else None),
+    ):
+        if value is None:
+            gauge.remove(*labels)
+        else:
+            gauge.labels(*labels).set(value)
+
+
+def _saved_at(backup: Backup | None, *, default: datetime | None) -> float | None:
+    time = default if backup is None else backup.saved_at
+    return None if time is None else time.timestamp()
 
 
 def _nodes_of(seen: Observation) -> dict[str, str]:

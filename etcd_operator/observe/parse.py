@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.cluster import ClusterSpec, Json
+from etcd_operator.api.times import duration
 from etcd_operator.observation import Backup, Budget, Cause, Claim, Cluster, Meta, Node, Pod, Problem, Secret, Service
 from etcd_operator.observe.corruption import corruption_reason
 from etcd_operator.observe.termination_message import exit_reason
@@ -108,7 +109,26 @@ def backup(body: Json) -> Backup:
         tested=result == RestoreResult.PASSED if result in {RestoreResult.PASSED, RestoreResult.FAILED} else None,
         untested=result == RestoreResult.UNTESTED,
         message=test.get("message") or status.get("message", ""),
+        save_seconds=_seconds(status.get("duration", "")),
+        stored_bytes=_bytes(status.get("storedSize", "")),
+        restore_seconds=_seconds(test.get("duration", "")),
     )
+
+
+def _seconds(text: str) -> float | None:
+    """Return the seconds of a duration such as 1m30s; None for anything else."""
+    try:
+        return duration(text).total_seconds()
+    except ValueError:
+        return None
+
+
+def _bytes(text: str) -> int | None:
+    """Return the bytes of a size such as 1.5Mi; None for anything else."""
+    try:
+        return whole_number(text)
+    except ValueError:
+        return None
 
 
 def _own_time(text: str) -> datetime | None:
