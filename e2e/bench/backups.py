@@ -37,6 +37,9 @@ MIB = 1024 * 1024
 SIZE = int(os.environ.get("BACKUP_BENCH_MIB", "1024"))
 """The size of the documents in the database, in MiB."""
 
+SMALL, LARGE = SIZE // 16, SIZE * 2
+"""Sizes at which only the peak memory is measured, once each: by default 64 MiB and 2 GiB."""
+
 ENCRYPTED = "--recipient=age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 VERSION = "3.6"
 WRITES = 50
@@ -143,8 +146,11 @@ def _setup(mib: int = SIZE) -> Iterator[Setup]:
             yield Setup(etcd, Location(store.bucket, endpoint_url=store.url), folder)
 
 
-def fill(etcd: etcd_process.Cluster, mib: int) -> None:
-    """Write documents that compress as well as those of Kubernetes, with several writers in parallel."""
+def fill(etcd: etcd_process.Cluster, mib: int, *, present: int = 0) -> None:
+    """Write documents that compress as well as those of Kubernetes, with several writers in parallel.
+
+    Afterwards there are `mib` MiB of them, including the `present` MiB from earlier calls.
+    """
 
     def write(writer: int) -> None:
         with grpc.insecure_channel(etcd.endpoints[0].removeprefix("http://")) as channel:
@@ -153,7 +159,7 @@ def fill(etcd: etcd_process.Cluster, mib: int) -> None:
                 request_serializer=rpc_pb2.PutRequest.SerializeToString,
                 response_deserializer=rpc_pb2.PutResponse.FromString,
             )
-            for number in range(writer, mib * MIB // _DOCUMENT, _WRITERS):
+            for number in range(present * MIB // _DOCUMENT + writer, mib * MIB // _DOCUMENT, _WRITERS):
                 put(rpc_pb2.PutRequest(key=f"/documents/{number:07}".encode(), value=_document()), timeout=60)
 
     with ThreadPoolExecutor(_WRITERS) as pool:
@@ -168,7 +174,9 @@ def _document() -> bytes:
 
 def _backup(runs: int) -> Result:
     ours, baseline = list[Run](), list[Run]()
-    with _setup() as setup:
+    with _setup(SMALL) as setup:
+        small = setup.save("small", ENCRYPTED)
+        fill(setup.etcd, SIZE, present=SMALL)
         client, file = setup.client(), setup.folder / "snapshot.db"
         for number in range(runs):
             saved = setup.save(f"run-{number}", ENCRYPTED)
@@ -179,10 +187,14 @@ def _backup(runs: int) -> Result:
             client.upload_file(str(file), setup.store.bucket, f"plain-{number}")
             uploaded = round(time.monotonic() - began, 2)
             baseline.append({"sink_seconds": plain["seconds"], "seconds": round(plain["seconds"] + uploaded, 2)})
+        fill(setup.etcd, LARGE, present=SIZE)
+        large = setup.save("large", ENCRYPTED)
     figures = {
         "store_ratio": ratio(baseline, ours, of="seconds"),
         "sink_ratio": ratio(baseline, ours, of="sink_seconds"),
-        "peak_rss_mib": max(run["peak_rss_mib"] for run in ours),
+        "peak_rss_mib": max(run["peak_rss_mib"] for run in (small, *ours, large)),
+        "small_peak_rss_mib": small["peak_rss_mib"],
+        "large_peak_rss_mib": large["peak_rss_mib"],
         "cpu_seconds_per_gib": round(median_of(ours, "cpu_seconds") * 1024 / SIZE, 2),
     }
     return Result("backup", ours, baseline, figures)
