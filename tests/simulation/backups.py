@@ -66,10 +66,10 @@ class World:
     log_lines: tuple[str, ...] = ()
 
     @classmethod
-    def new(cls, loop: asyncio.AbstractEventLoop) -> World:
-        """Return a cluster that has just bootstrapped, with hourly backups to an existing store."""
-        server = ApiServer(START)
-        body = cluster_json(backup=backup_settings(restoreTest="Always", retention={"last": KEPT}))
+    def new(cls, loop: asyncio.AbstractEventLoop, *, start: datetime = START, **settings: str) -> World:
+        """Return a cluster that has just bootstrapped, with an existing store. By default, backups are hourly."""
+        server = ApiServer(start)
+        body = cluster_json(backup=backup_settings(restoreTest="Always", retention={"last": KEPT}, **settings))
         body["status"] = {"clusterID": "1", "membership": {"voters": ["orders-bbbbb"], "targetVersion": "3.6.16"}}
         server.create(Kind.CLUSTER, IDENTITY.namespace, body)
         store = {"metadata": {"name": "prod"}, "spec": {"s3": {"bucket": "backups"}}}

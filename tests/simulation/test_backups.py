@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import json
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 import pytest
@@ -146,3 +147,27 @@ def test_an_outage_of_the_store_causes_at_most_one_additional_backup(
     before = len(world.taken)
     advance(world, 31)
     assert len(world.taken) <= before + 2, "\n".join(world.log_lines)
+
+
+# At 01:00 UTC on these days, clocks in Berlin go from 02:00 to 03:00, and from 03:00 to 02:00.
+FORWARD, BACK = "20260329", "20261025"
+
+
+@pytest.mark.parametrize(
+    ("day", "schedule", "utc_times"),
+    [
+        pytest.param(FORWARD, "30 2 * * *", ["0100"], id="a skipped time is caught up"),
+        pytest.param(BACK, "30 2 * * *", ["0030"], id="a repeated time counts once"),
+        pytest.param(FORWARD, "30 3 * * *", ["0130"], id="a later time is in summer time"),
+        pytest.param(BACK, "30 3 * * *", ["0230"], id="a later time is in winter time"),
+        pytest.param(FORWARD, "30 * * * *", ["0030", "0130", "0230"], id="hourly in spring"),
+        pytest.param(BACK, "30 * * * *", ["0030", "0130", "0230"], id="hourly in autumn"),
+    ],
+)
+def test_no_backup_is_missed_or_repeated_when_clocks_change(
+    day: str, schedule: str, utc_times: list[str], loop: asyncio.AbstractEventLoop
+) -> None:
+    world = World.new(loop, start=datetime.fromisoformat(f"{day}T0000Z"), schedule=schedule, timeZone="Europe/Berlin")
+    advance(world, TICKS)
+    expected = ["0000", *utc_times]  # a new cluster gets its first backup immediately
+    assert world.taken == tuple(f"orders-{day}-{time}" for time in expected), "\n".join(world.log_lines)
