@@ -28,6 +28,8 @@ class Fault(Enum):
     BROKEN = (500, "InternalError")
     BUSY = (503, "SlowDown")
     NO_BUCKET = (404, "NoSuchBucket")
+    WRONG_REGION = (400, "AuthorizationHeaderMalformed")
+    REDIRECT = (301, "PermanentRedirect")
     NOT_S3 = (404, "")  # as a wrong address answers
     RESET = "reset"  # in the middle of the request, which the store never gets
     LOST_ANSWER = "lost answer"  # the store has carried out the request

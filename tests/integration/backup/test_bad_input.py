@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
+from itertools import repeat
 from typing import TYPE_CHECKING, Any
 
 import boto3.session
@@ -14,8 +15,10 @@ import pytest
 from etcd_backup.errors import StoreError
 from etcd_backup.store import Location, Store
 from tests.integration.backup.command import run
+from tests.integration.backup.faults import Fault
 
 if TYPE_CHECKING:
+    from tests.integration.backup.faults import Proxy
     from tests.integration.backup.seaweedfs import Server
 
 FOREIGN = 10_000
@@ -59,6 +62,12 @@ def test_a_wrong_store_is_explained(changes: dict[str, Any], message: str, serve
     endpoint = changes.get("endpoint_url", "{http}").format(**addresses)
     said = complaint(**{**changes, "endpoint_url": endpoint})
     assert re.search(message.format(**addresses), said), said
+
+
+@pytest.mark.parametrize("fault", [Fault.WRONG_REGION, Fault.REDIRECT])
+def test_a_wrong_region_is_explained(fault: Fault, proxy: Proxy) -> None:
+    proxy.inject("ListObjects", repeat(fault))
+    assert "the bucket is in another region: correct --s3-region" in complaint(endpoint_url=proxy.url)
 
 
 def test_a_certificate_for_another_name_is_explained(server: Server) -> None:
