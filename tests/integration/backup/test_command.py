@@ -12,6 +12,7 @@ from itertools import repeat
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
+import grpc
 import pyrage
 import pytest
 from click.testing import CliRunner
@@ -88,6 +89,18 @@ def test_a_file_that_is_no_snapshot_is_rejected(location: Location, tmp_path: Pa
         assert ended.exit_code == DamagedError.exit_code
         assert "photos/1.jpg" in ended.notes
     assert not (tmp_path / "snapshot.db").exists()
+
+
+def test_a_cluster_with_the_alarm_nospace_is_saved_and_restored(location: Location, tmp_path: Path) -> None:
+    quota = 1024 * 1024
+    with etcd_process.running("3.6", tmp_path, quota=quota) as cluster:
+        etcd_process.fill(cluster, keys=10, size=1000)
+        with pytest.raises(grpc.RpcError, match="database space exceeded"):
+            etcd_process.fill(cluster, keys=1, size=quota)
+        saved = run(location, "save", "orders", *cluster.options(), "--verify", *programs("3.6"))
+        assert "NOSPACE" in cluster.ctl("alarm", "list")
+    assert saved.exit_code == 0, saved.notes
+    assert saved.document["restoreTest"]["keys"] == 10
 
 
 def test_a_cluster_with_authentication_is_saved_as_root_and_restored(location: Location, tmp_path: Path) -> None:
