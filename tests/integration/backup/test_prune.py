@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import timedelta
+from itertools import repeat
 
 import pytest
 
 from etcd_backup import prune as pruning
 from etcd_backup.catalog import find, read_catalog
-from etcd_backup.errors import DamagedError, NotFoundError, RefusedError
+from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, StoreError
 from etcd_backup.manifest import RestoreTest, encode
 from etcd_backup.prune import delete, prune
 from etcd_backup.retention import Policy
-from etcd_backup.store import Store
+from etcd_backup.store import Location, Store
+from tests.integration.backup.faults import Fault, Proxy
 from tests.unit.backup.backups import manifest
 
 DAYS = [f"202612{day:02}-000000" for day in range(1, 6)]
@@ -60,6 +62,23 @@ def test_data_is_deleted_one_run_after_its_manifest(store: Store, monkeypatch: p
     second = prune(store, "shop/orders", Policy(last=2), dry_run=False)
     assert [key.split("/")[3] for key in second.leftovers] == [DAYS[0], DAYS[2]]
     assert len(store.list().objects) == 3 * 2 + 1 + 1
+
+
+def test_pruning_stops_at_a_forbidden_deletion_and_catches_up_later(
+    store: Store, location: Location, proxy: Proxy, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(pruning, "_GRACE", timedelta(days=-1))
+    for name in DAYS:
+        add(store, name)
+    restricted = Store(replace(location, endpoint_url=proxy.url))
+    proxy.inject("DeleteObject", repeat(Fault.FORBIDDEN))
+    prune(restricted, "shop/orders", Policy(last=2), dry_run=False)  # only marks them
+    with pytest.raises(StoreError, match=r"refused delete object \(HTTP 403\): the credentials don't allow this"):
+        prune(restricted, "shop/orders", Policy(last=2), dry_run=False)
+    assert (proxy.hits, names(store)) == (1, DAYS)
+
+    prune(store, "shop/orders", Policy(last=2), dry_run=False)
+    assert names(store) == DAYS[3:]
 
 
 def test_a_backup_that_has_just_expired_can_still_be_restored(store: Store) -> None:

@@ -199,3 +199,10 @@ def test_an_etcdbackup_is_deleted_when_the_store_no_longer_has_its_data() -> Non
     plan = decide(job=job, siblings=(old, *others))
     assert [getattr(step, "name", "") for step in plan.steps] == ["job", "old"]
     assert [getattr(step, "name", "") for step in decide(job=replace(job, kept=None), siblings=(old,)).steps] == ["job"]
+
+
+def test_a_backup_completes_with_a_message_if_pruning_fails() -> None:
+    ended = decide(job=replace(JOB, ended=True, manifest=MANIFEST, error="deleting is forbidden"))
+    assert ended.has_result
+    plan = decide(status={"restoreTest": {"result": "Passed"}, "message": ended.message})
+    assert (plan.phase, plan.message) == (BackupPhase.COMPLETE, "deleting is forbidden")
