@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from deploy import status_page
 from etcd_operator.api.conditions import BlockReason, WarningReason
 from etcd_operator.plan import planner
 from tests.simulation.scenario import Scenario
@@ -21,6 +22,10 @@ def test_the_readme_shows_the_manifest_of_the_demo() -> None:
     shown = readme.split("```yaml\n", 1)[1].split("```", 1)[0]
     applied = (ROOT / "e2e" / "demo" / "orders.yaml").read_text()
     assert shown == "".join(line for line in applied.splitlines(keepends=True) if not line.startswith("#"))
+
+
+def test_the_status_reference_is_up_to_date() -> None:
+    assert status_page.PAGE.read_text() == status_page.rendered(), "run python -m deploy.render"
 
 
 @pytest.mark.parametrize("reason", [*BlockReason, *WarningReason])
