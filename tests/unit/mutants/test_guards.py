@@ -19,8 +19,9 @@ def test_each_guard_occurs_once_in_its_module(mutation: Mutation) -> None:
     mutated((PACKAGE / mutation.module).read_text(), mutation)
 
 
-def test_every_module_directly_in_plan_has_guards_in_the_list() -> None:
-    modules = {f"plan/{path.name}" for path in (PACKAGE / "plan").glob("*.py") if path.name not in WITHOUT_GUARDS}
+def test_every_module_in_plan_has_guards_in_the_list() -> None:
+    paths = (PACKAGE / "plan").rglob("*.py")
+    modules = {path.relative_to(PACKAGE).as_posix() for path in paths if path.name not in WITHOUT_GUARDS}
     assert modules - {mutation.module for mutation in guards.ALL} == set()
 
 
