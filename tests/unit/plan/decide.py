@@ -9,6 +9,8 @@ from etcd_operator.plan.model import (
     Create,
     CreateCA,
     Delete,
+    DisarmAlarms,
+    Downgrade,
     MoveLeader,
     Patch,
     Plan,
@@ -34,6 +36,7 @@ _VERBS: dict[type[Step], str] = {
     Promote: "promote",
     Remove: "remove",
     MoveLeader: "move leader to",
+    DisarmAlarms: "disarm alarms through",
 }
 
 
@@ -82,6 +85,9 @@ def _describe(step: Step) -> str:
             return f"create credentials {step.name}"
         case WriteSecret():
             return f"write credentials {step.name}"
+        case Downgrade():
+            verb = "cancel downgrade" if step.version is None else f"downgrade to {step.version}"
+            return f"{verb} through {step.member}"
         case _:
             return f"{_VERBS[type(step)]} {step.member}"
 

@@ -575,6 +575,7 @@ def test_alarms_of_the_backup_are_cleared_before_clients_connect() -> None:
     plan = decide(with_spec(seen, replicas=1, bootstrap={"restore": restore_settings()}))
     assert not plan.record.accepts_clients
     assert [type(step) for step in plan.steps if isinstance(step, DisarmAlarms)] == [DisarmAlarms]
+    assert f"disarm alarms through {FIRST}" in steps_of(plan)
 
 
 def test_alarms_of_a_running_cluster_are_not_cleared() -> None:
