@@ -13,7 +13,7 @@ from botocore.exceptions import BotoCoreError
 from etcd_backup.errors import InputError
 
 if TYPE_CHECKING:
-    from etcd_backup.store import Location
+    from etcd_backup.location import Location
 
 _CONNECT_TIMEOUT = 10
 _READ_TIMEOUT = 60

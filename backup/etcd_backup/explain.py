@@ -13,7 +13,7 @@ from botocore.exceptions import ClientError, ConnectTimeoutError, EndpointConnec
 from etcd_backup.errors import StoreError
 
 if TYPE_CHECKING:
-    from etcd_backup.store import Location
+    from etcd_backup.location import Location
 
 _TRANSIENT = frozenset({408, 409, 425, 429, 500, 502, 503, 504})
 # The store got another content than was sent, or waited too long for it: both come with HTTP 400.

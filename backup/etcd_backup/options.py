@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from etcd_backup.errors import InputError
 from etcd_backup.layout import checked_path
-from etcd_backup.store import Location
+from etcd_backup.location import Location
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
     from datetime import datetime
 
+    from etcd_backup.location import Location
     from etcd_backup.pipeline import Pipeline
 
 _ATTEMPTS = 6
@@ -54,21 +55,6 @@ class _LostError(Exception):
 
 # No answer, or an incomplete one. botocore doesn't translate every error of the HTTP library that it uses.
 _SILENCE = (_LostError, UnreachableError, HTTPClientError, IncompleteReadError, ResponseParserError, HTTPError, OSError)
-
-
-@dataclass(frozen=True, slots=True)
-class Location:
-    """Where the store is. `prefix` has no slash at its ends and may be empty; `path_style` None: chosen by endpoint."""
-
-    bucket: str
-    prefix: str = ""
-    endpoint_url: str | None = None
-    region: str | None = None
-    path_style: bool | None = None
-    ca_file: str | None = None
-
-    def __str__(self) -> str:
-        return f"s3://{self.bucket}/{self.prefix}".rstrip("/")
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,7 +27,7 @@ from e2e.bench.results import Goal, Result, Run, median_of, ratio
 from e2e.cluster import binaries
 from e2e.support.writer import Writer
 from etcd_backup.errors import StoreError
-from etcd_backup.store import Location
+from etcd_backup.location import Location
 from etcd_operator.etcd import rpc_pb2
 from etcd_operator.etcd.client import Endpoint
 from tests.integration.backup import etcd_process, faults, seaweedfs

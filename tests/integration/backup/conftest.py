@@ -11,7 +11,8 @@ import pytest
 
 from etcd_backup import store as stores
 from etcd_backup import transfer
-from etcd_backup.store import Location, Store
+from etcd_backup.location import Location
+from etcd_backup.store import Store
 from tests.integration.backup import etcd_process, faults, seaweedfs
 
 if TYPE_CHECKING:

@@ -14,7 +14,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from etcd_backup.errors import StoreError
-from etcd_backup.store import Location, Store
+from etcd_backup.location import Location
+from etcd_backup.store import Store
 from etcd_operator import pki
 from tests.integration.ports import free_ports
 

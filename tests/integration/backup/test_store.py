@@ -11,8 +11,9 @@ import pytest
 from botocore.exceptions import ClientError
 
 from etcd_backup.errors import StoreError
+from etcd_backup.location import Location
 from etcd_backup.manifest import RestoreTest
-from etcd_backup.store import Body, Location, Store
+from etcd_backup.store import Body, Store
 from etcd_backup.verify import record
 from tests.integration.backup import seaweedfs
 from tests.unit.backup.backups import manifest

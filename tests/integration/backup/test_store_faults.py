@@ -15,8 +15,9 @@ from etcd_backup import save as saving
 from etcd_backup.catalog import find, read_catalog
 from etcd_backup.errors import DamagedError, StoreError
 from etcd_backup.fetch import fetch
+from etcd_backup.location import Location
 from etcd_backup.save import Request, save
-from etcd_backup.store import Location, Store
+from etcd_backup.store import Store
 from tests.integration.backup.faults import Fault
 
 if TYPE_CHECKING:

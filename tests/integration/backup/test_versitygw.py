@@ -10,7 +10,7 @@ import pytest
 
 from etcd_backup.catalog import State, read_catalog
 from etcd_backup.save import Request, save
-from etcd_backup.store import Location, Store
+from etcd_backup.store import Store
 from tests.integration.backup import versitygw
 from tests.integration.backup.command import programs, run
 from tests.integration.backup.faults import Fault, between
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from etcd_backup.location import Location
     from tests.integration.backup.etcd_process import Cluster
 
 pytestmark = pytest.mark.soak

@@ -10,7 +10,8 @@ from botocore.exceptions import HTTPClientError
 
 from etcd_backup import store as stores
 from etcd_backup.errors import StoreError
-from etcd_backup.store import Location, Store
+from etcd_backup.location import Location
+from etcd_backup.store import Store
 
 
 class _Client:
