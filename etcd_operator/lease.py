@@ -43,8 +43,8 @@ log = structlog.get_logger()
 class LeaseData(Protocol):
     """Data that a leader saves for the next one. A leader also works without it."""
 
-    def text(self, *, room: int) -> tuple[str, int]:
-        """Return the annotation, limited to `room` bytes, and the number of clusters that didn't fit."""
+    def text(self, *, max_bytes: int) -> tuple[str, int]:
+        """Return the annotation, limited to `max_bytes` bytes, and the number of clusters that didn't fit."""
 
     def take_over(self, text: str) -> None:
         """Load the annotation of another leader. Raises ValueError, and loads nothing, if it is invalid."""
@@ -58,7 +58,7 @@ def uptime() -> float:
 class Leadership:
     """Holds the Lease for one replica.
 
-    `identity` must be unique for each process, not only for each Pod. `handover` has the last leader's data when this
+    `identity` must be unique for each process, not only for each Pod. `lease_data` has the last leader's data when this
     replica becomes the leader, and is saved with each renewal.
     """
 
@@ -69,14 +69,14 @@ class Leadership:
         namespace: str,
         name: str,
         identity: str,
-        handover: LeaseData,
+        lease_data: LeaseData,
         clock: Callable[[], float] = uptime,
     ) -> None:
         self._kube = kube
         self._namespace = namespace
         self._name = name
         self._identity = identity
-        self._handover = handover
+        self._lease_data = lease_data
         self._clock = clock
         self._valid_until = 0.0
         self._seen: tuple[str, float] = ("", 0.0)
@@ -165,7 +165,7 @@ class Leadership:
             await self._kube.patch(Kind.LEASE, self._namespace, self._name, {"spec": spec}, precondition=held)
 
     def _text(self) -> str:
-        text, left_out = self._handover.text(room=MAX_BYTES)
+        text, left_out = self._lease_data.text(max_bytes=MAX_BYTES)
         if left_out and not self._left_out:
             log.warning("the Lease is too small for the last known revisions of all clusters", left_out=left_out)
         self._left_out = left_out
@@ -176,7 +176,7 @@ class Leadership:
         if text is None:
             return
         try:
-            self._handover.take_over(text)
+            self._lease_data.take_over(text)
         except ValueError as error:
             log.warning("an annotation of the Lease is ignored", annotation=LAST_KNOWN_REVISIONS, why=str(error))
 

@@ -239,7 +239,7 @@ class Backup:
 class RestorePod:
     """A Pod that finds or restores a backup for the cluster (resources/restore_pod.py).
 
-    `made_from` is a hash of its original spec, and `reports` has the result of each container that has ended. `ended`
+    `spec_hash` is a hash of its original spec, and `reports` has the result of each container that has ended. `ended`
     is when the last one did, None while there is more to do. `succeeded` is whether all have succeeded, and `problem`
     is what keeps the Pod from running. `downloaded` is the progress of the download in steps of 10 percent, None if
     unknown, and `ip` where to ask for it. `ends_by` is when a Pod that is being deleted must have ended, and `node` is
@@ -247,7 +247,7 @@ class RestorePod:
     """
 
     meta: Meta
-    made_from: str = ""
+    spec_hash: str = ""
     reports: Mapping[str, Json] = field(default_factory=dict)
     error: str = ""
     ended: datetime | None = None
@@ -271,7 +271,7 @@ class BackupJob:
 
     It saves to `store`, for the cluster `cluster_uid`.
 
-    `location` is the bucket and folder, and `made_from` a hash of the Job's original spec.
+    `location` is the bucket and folder, and `spec_hash` a hash of the Job's original spec.
 
     `manifest` describes the saved backup, `test` is the result of its restore test, and `kept` the set of all backups
     that the store still has for the cluster (etcd/name_set.py); None if not reported. `error` is the last error, or
@@ -284,7 +284,7 @@ class BackupJob:
     store: str
     cluster_uid: str
     location: str = ""
-    made_from: str = ""
+    spec_hash: str = ""
     manifest: Json | None = None
     test: Json | None = None
     kept: str | None = None

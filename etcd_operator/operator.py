@@ -117,7 +117,7 @@ async def run(settings: Settings) -> None:
             # A renewal that takes longer is useless.
             connect=lambda: connect(on_call=metrics.on_call, write_timeout=READ_TIMEOUT),
             make=lambda kube: Leadership(
-                kube, namespace=settings.lease_namespace, name=settings.lease_name, identity=identity, handover=ever
+                kube, namespace=settings.lease_namespace, name=settings.lease_name, identity=identity, lease_data=ever
             ),
         )
         async with serve(settings.http_port, registry=metrics.registry, ready=watching):

@@ -144,7 +144,7 @@ class Scenario:
 
 
 class TestCluster(Protocol):
-    """A cluster in which plays run. Members have the names in FOUNDERS and NEWCOMERS."""
+    """A cluster in which scenarios run. Members have the names in INITIAL_MEMBERS and ADDED_MEMBERS."""
 
     @property
     def client(self) -> EtcdClient:

@@ -123,7 +123,7 @@ def _with_etcd(function: Callable[..., None]) -> Any:
             multiple=True,
             default=["127.0.0.1:2379"],
             show_default=True,
-            help="Members of one cluster, separated by commas. One that can't give a snapshot is passed over.",
+            help="Members of one cluster, separated by commas. One that can't give a snapshot is skipped.",
         ),
         click.option("--cacert", type=_FILE, envvar="ETCDCTL_CACERT", help="File with etcd's CA."),
         click.option("--cert", type=_FILE, envvar="ETCDCTL_CERT", help="File with the client certificate."),
@@ -430,7 +430,7 @@ def _checked(path: str) -> str:
 
 
 def _chosen(console: Console, store: Store, path: str) -> Backup:
-    """The backup that a path means; a newer one that can't be restored is not passed over silently."""
+    """The backup that a path means; a newer one that can't be restored is not skipped silently."""
     chosen, backups = find(store, _checked(path))
     for other in backups:
         if other.manifest is None and other is not chosen:

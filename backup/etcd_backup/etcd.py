@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 _SIZED = 2
 _MORE = 128
 
-_PATIENCE = 5.0
+_CALL_TIMEOUT = 5.0
 _HEALTH_KEY = b"health"
 _WINDOW = 4 * 1024 * 1024
 _LARGEST_MESSAGE = 16 * 1024 * 1024
@@ -191,11 +191,11 @@ def _signed_in(connection: _Connection, user: str, password: str) -> _Connection
         for number, text in ((1, user.encode()), (2, password.encode()))
     )
     with _explained(connection, "Authenticate"):
-        token: bytes = call(request, timeout=_PATIENCE)[_TOKEN]
+        token: bytes = call(request, timeout=_CALL_TIMEOUT)[_TOKEN]
     return _Connection(connection.endpoint, connection.channel, (("token", token.decode()),))
 
 
-def _ask(connection: _Connection, call: str, request: Any, reply: Any, *, within: float = _PATIENCE) -> Any:
+def _ask(connection: _Connection, call: str, request: Any, reply: Any, *, within: float = _CALL_TIMEOUT) -> Any:
     ask = connection.channel.unary_unary(
         f"/etcdserverpb.{call}",
         request_serializer=type(request).SerializeToString,

@@ -45,8 +45,8 @@ def _node_lost(bench: Bench) -> Result:
         with bench.cleared(), ours(bench, recovery={"replaceAfter": REPLACE_AFTER}) as subject:
             runs.append(_lose_node(bench, subject, timeout))
         _print(bench, number, runs[-1], baseline[-1])
-    found = figures(runs, baseline, of="beyond_patience_seconds")
-    return Result("node-lost", runs, baseline, {**found, "patience_seconds": timeout.total_seconds()})
+    found = figures(runs, baseline, of="beyond_replace_after_seconds")
+    return Result("node-lost", runs, baseline, {**found, "replace_after_seconds": timeout.total_seconds()})
 
 
 VOLUME_LOST = Scenario(
@@ -103,7 +103,7 @@ def _lose_node(bench: Bench, subject: OperatorCluster, timeout: timedelta) -> Ru
     with _powered_on_afterwards(bench, node) as power_off:
         event = measure_event(subject, power_off, voters=VOTERS, whole_since=subject.whole_since)
     beyond = round(event.seconds - timeout.total_seconds(), 2)
-    return {"beyond_patience_seconds": beyond, **event.run(), "leader": led, "operator": operated}
+    return {"beyond_replace_after_seconds": beyond, **event.run(), "leader": led, "operator": operated}
 
 
 @contextmanager

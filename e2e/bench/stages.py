@@ -90,7 +90,7 @@ CREATION: Final[Stages] = MappingProxyType(
         "names_recorded": (Kind.CLUSTER, _in_status("membership", "voters")),
         "secrets_created": (Kind.SECRET, _any_member),
         **_POD_STAGES,
-        "formed": (Kind.CLUSTER, _in_status("clusterID")),
+        "bootstrapped": (Kind.CLUSTER, _in_status("clusterID")),
         "voters_ready": (Kind.POD, _of_cluster(_has("Ready"))),
         "available": (Kind.CLUSTER, _has("Available")),
     }
@@ -102,7 +102,7 @@ RESTORE: Final[Stages] = MappingProxyType(
         "backup_found": (Kind.CLUSTER, _in_status("restore")),
         "downloaded": (Kind.POD, _init_container(FETCH, "terminated")),
         "etcdutl_ended": (Kind.POD, _init_container(RESTORE_CONTAINER, "terminated")),
-        "formed": (Kind.CLUSTER, _in_status("clusterID")),
+        "bootstrapped": (Kind.CLUSTER, _in_status("clusterID")),
         "accepts_clients": (Kind.CLUSTER, _has("Available")),
         "voters_ready": (Kind.POD, _of_cluster(_has("Ready"))),
     }
@@ -125,25 +125,25 @@ CHANGE: Final[Stages] = MappingProxyType(
 WATCHED = tuple(dict.fromkeys(kind for stages in (CREATION, CHANGE) for kind, _ in stages.values()))
 
 
-def stage_times(sightings: Iterable[Change], stages: Stages, *, since: float) -> dict[str, float]:
+def stage_times(changes: Iterable[Change], stages: Stages, *, since: float) -> dict[str, float]:
     """Return the seconds from `since` until the last object reached each stage. Others are left out.
 
     An object that had reached a stage before `since` doesn't count for it. A recreated object with the same name does.
     """
     reached: dict[str, float] = {}
-    for history in _by_object(sightings):
+    for history in _by_object(changes):
         for stage, at in _reached_by(history, stages, since):
             reached[stage] = max(reached.get(stage, 0), round(at - since, 2))
     return {stage: reached[stage] for stage in (*stages, GONE) if stage in reached}
 
 
-def _by_object(sightings: Iterable[Change]) -> Iterator[list[Change]]:
-    """Yield the sightings of each object. They are grouped by UID, so a recreated object is another one."""
+def _by_object(changes: Iterable[Change]) -> Iterator[list[Change]]:
+    """Yield the changes of each object. They are grouped by UID, so a recreated object is another one."""
 
     def uid(seen: Change) -> str:
         return str(seen.object["metadata"]["uid"])
 
-    for _, history in groupby(sorted(sightings, key=uid), key=uid):
+    for _, history in groupby(sorted(changes, key=uid), key=uid):
         yield sorted(history, key=lambda seen: seen.at)
 
 

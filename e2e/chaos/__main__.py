@@ -46,9 +46,9 @@ def chaos(
         console.print(f"{time.strftime('%H:%M:%S')} {line}", highlight=False, markup=False, soft_wrap=True)
 
     with Namespaces(kube).new("chaos") as namespace:
-        arena = Environment(cluster, operator, EtcdCluster(kube, namespace))
+        environment = Environment(cluster, operator, EtcdCluster(kube, namespace))
         planned = islice(random_faults(chosen, only or tuple(Kind)), faults)
-        result = run(arena, planned, seconds=seconds, seed=chosen, say=say)
+        result = run(environment, planned, seconds=seconds, seed=chosen, say=say)
         results.show(console, result)
         console.print(f"written to {results.write(result)}")
     conclude(result, seconds=seconds, chosen=bool(only) or faults is not None)

@@ -74,7 +74,7 @@ class _Etcd:
         return {each.id: _name(each) for each in self.listed if not each.is_learner}
 
     @property
-    def quorate(self) -> bool:
+    def has_quorum(self) -> bool:
         """Whether a quorum of voters returned the list at once."""
         agreeing = sum(name in self.answers and self.answers[name].listed is not None for name in self.voters.values())
         return bool(self.voters) and agreeing >= quorum(len(self.voters))
@@ -163,9 +163,9 @@ def _check_conditions(status: Json, etcd: _Etcd) -> Iterator[str]:
     for kind in ("HasQuorum", "Available"):
         if reported.get(kind) == "True" and etcd.silent:
             yield f"{kind} is True, but no member can reach a quorum"
-    if reported.get("HasQuorum") == "False" and etcd.quorate:
+    if reported.get("HasQuorum") == "False" and etcd.has_quorum:
         yield "HasQuorum is False, but a quorum returns the member list"
-    if reported.get("Available") == "False" and etcd.quorate and any(map(etcd.serves, etcd.voters.values())):
+    if reported.get("Available") == "False" and etcd.has_quorum and any(map(etcd.serves, etcd.voters.values())):
         yield "Available is False, but a ready member serves linearizable reads"
     # A joining member doesn't count until the operator has recorded it as a voter.
     joining = status.get("membership", {}).get("joining", ())

@@ -81,19 +81,19 @@ class InjectedFault:
         since = self.undone if self.undone is not None and self.kind not in REPAIRED_WHILE_ACTIVE else self.done
         return self.recovered - since
 
-    def recovered_by(self, sight: ClusterView) -> bool:
-        """Return whether `sight` shows that the cluster has recovered from the fault."""
+    def recovered_by(self, view: ClusterView) -> bool:
+        """Return whether `view` shows that the cluster has recovered from the fault."""
         if self.undone is None and self.kind not in REPAIRED_WHILE_ACTIVE:
             return False
-        if sight.at < (self.undone or self.done):
+        if view.at < (self.undone or self.done):
             return False
         match self.kind:
             case Kind.KILL_OPERATOR:
-                return bool(sight.leader) and sight.holder != self.holder
+                return bool(view.leader) and view.holder != self.holder
             case Kind.CUT_OPERATOR:
-                return bool(sight.leader)
+                return bool(view.leader)
             case _:
-                return sight.whole
+                return view.whole
 
 
 def excluded_times(records: Sequence[InjectedFault]) -> list[tuple[float, float]]:
@@ -120,15 +120,15 @@ class Driver:
     `now` and `rest` are the monotonic clock and its sleep function.
     """
 
-    hands: FaultInjector
-    eyes: ClusterObserver
+    injector: FaultInjector
+    observer: ClusterObserver
     faults: Iterator[Fault]
     nodes: Sequence[str]
     say: Callable[[str], None]
     now: Callable[[], float] = time.monotonic
     rest: Callable[[float], None] = time.sleep
     records: list[InjectedFault] = field(default_factory=list)
-    passed_over: list[SkippedFault] = field(default_factory=list)
+    skipped: list[SkippedFault] = field(default_factory=list)
     _active: list[InjectedFault] = field(default_factory=list)
     _last_change: float = 0.0
     _last_active: float = 0.0
@@ -159,20 +159,20 @@ class Driver:
 
     def _inject_or_skip(self, fault: Fault, since: float) -> bool:
         """Inject the fault if that is possible now. Return whether it was injected or skipped."""
-        sight = self.eyes.since(max(self.now() - MAX_AGE, self._last_change))
-        if sight is None:
+        view = self.observer.since(max(self.now() - MAX_AGE, self._last_change))
+        if view is None:
             return False
-        found = choose_target(fault, sight, [record.target for record in self._active], self.nodes)
+        found = choose_target(fault, view, [record.target for record in self._active], self.nodes)
         if isinstance(found, NotPossible):
             timed_out = self.now() > max(since, self._last_active) + SKIP_AFTER
             return timed_out and self._skip(fault, found.reason)
         try:
-            self.hands.do(found)
+            self.injector.do(found)
         except (KubeError, LocalClusterError) as error:
             return self._skip(fault, str(error))
         self._last_change = self.now()
         record = InjectedFault(
-            found, sight.holder, self._last_change, undone=None if fault.seconds else self._last_change
+            found, view.holder, self._last_change, undone=None if fault.seconds else self._last_change
         )
         self.records.append(record)
         self._active.append(record)
@@ -181,7 +181,7 @@ class Driver:
         return True
 
     def _skip(self, fault: Fault, reason: str) -> bool:
-        self.passed_over.append(SkippedFault(fault, reason))
+        self.skipped.append(SkippedFault(fault, reason))
         self.say(f"#{fault.number} {fault.kind}: skipped, {reason}")
         return True
 
@@ -190,7 +190,7 @@ class Driver:
             if record.undone is not None or self.now() < record.due:
                 continue
             try:
-                self.hands.undo(record.target)
+                self.injector.undo(record.target)
             except KubeError as error:
                 # The fault itself can keep the API server from responding. Try again later.
                 self.say(f"#{record.target.fault.number} can't be undone yet: {error}")
@@ -199,11 +199,11 @@ class Driver:
             record.undone = self._last_change = self.now()
 
     def _check_recovery(self) -> None:
-        sight = self.eyes.since(self._last_change)
-        if sight is None:
+        view = self.observer.since(self._last_change)
+        if view is None:
             return
         for record in self._active:
-            if record.recovered is None and record.recovered_by(sight):
-                record.recovered = sight.at
+            if record.recovered is None and record.recovered_by(view):
+                record.recovered = view.at
                 self.say(f"#{record.target.fault.number} recovered after {readable(record.recovery or 0)}")
         self._active = [record for record in self._active if not record.over]

@@ -146,7 +146,7 @@ class NotPossible:
 
 
 def choose_target(
-    fault: Fault, sight: ClusterView, under_way: Sequence[Target], nodes: Sequence[str]
+    fault: Fault, view: ClusterView, under_way: Sequence[Target], nodes: Sequence[str]
 ) -> Target | NotPossible:
     """Choose what a fault affects, or return why it has to wait.
 
@@ -161,91 +161,87 @@ def choose_target(
     """
     match fault.kind:
         case Kind.KILL | Kind.DELETE_POD | Kind.LOSE_VOLUME:
-            return _aim_at_member(fault, sight, under_way)
+            return _aim_at_member(fault, view, under_way)
         case Kind.INJECT | Kind.SLOW_WEBHOOK | Kind.DEAD_WEBHOOK | Kind.REJECT_STATUS:
-            return _aim_at_recreation(fault, sight, under_way)
+            return _aim_at_recreation(fault, view, under_way)
         case Kind.POWER_CUT | Kind.LOSE_NODE | Kind.FREEZE | Kind.ISOLATE:
-            return _aim_at_node(fault, sight, under_way, nodes)
+            return _aim_at_node(fault, view, under_way, nodes)
         case Kind.PARTITION_ALL | Kind.SILENCE:
-            return _aim_at_network(fault, sight, under_way)
+            return _aim_at_network(fault, view, under_way)
         case Kind.SCALE:
             scaled = any(each.fault.kind is Kind.SCALE for each in under_way)
             return NotPossible("the cluster is being scaled") if scaled else Target(fault)
         case Kind.KILL_OPERATOR | Kind.CUT_OPERATOR:
-            return _aim_at_operator(fault, sight, under_way)
+            return _aim_at_operator(fault, view, under_way)
 
 
-def _aim_at_member(fault: Fault, sight: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:
+def _aim_at_member(fault: Fault, view: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:
     kinds = {each.fault.kind for each in under_way}
-    if fault.kind is Kind.LOSE_VOLUME and (wait := _needs_healthy_cluster(sight, kinds)):
+    if fault.kind is Kind.LOSE_VOLUME and (wait := _needs_healthy_cluster(view, kinds)):
         return wait
     affected = _affected(under_way)
-    available = sorted((sight.healthy & sight.voters & sight.pods.keys()) - affected)
+    available = sorted((view.healthy & view.voters & view.pods.keys()) - affected)
     candidates = [
-        member
-        for member in available
-        if sight.has_quorum_without(affected | {member}) and not sight.pods[member].ending
+        member for member in available if view.has_quorum_without(affected | {member}) and not view.pods[member].ending
     ]
     if fault.kind is Kind.KILL and candidates:
         # Otherwise we would measure the kubelet: it restarts a container that has ended often after up to 5 min.
-        fewest = min(sight.pods[member].restarts for member in candidates)
-        candidates = [member for member in candidates if sight.pods[member].restarts == fewest]
+        fewest = min(view.pods[member].restarts for member in candidates)
+        candidates = [member for member in candidates if view.pods[member].restarts == fewest]
     if not candidates:
         return NotPossible("too few healthy voters")
     victim = _pick(candidates, fault)
     return Target(fault, pod=victim, members=frozenset({victim}))
 
 
-def _aim_at_recreation(fault: Fault, sight: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:
+def _aim_at_recreation(fault: Fault, view: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:
     """Choose a Pod to delete while a webhook or policy is in effect. An operator must be active to report that."""
     kinds = {each.fault.kind for each in under_way}
-    return (
-        _needs_no_other_fault(kinds) or _needs_active_operator(sight, kinds) or _aim_at_member(fault, sight, under_way)
-    )
+    return _needs_no_other_fault(kinds) or _needs_active_operator(view, kinds) or _aim_at_member(fault, view, under_way)
 
 
 def _aim_at_node(
-    fault: Fault, sight: ClusterView, under_way: Sequence[Target], nodes: Sequence[str]
+    fault: Fault, view: ClusterView, under_way: Sequence[Target], nodes: Sequence[str]
 ) -> Target | NotPossible:
     kinds = {each.fault.kind for each in under_way}
     if wait := _needs_no_other_fault(kinds):
         return wait
-    if Kind.SCALE in kinds or (fault.kind is Kind.LOSE_NODE and _needs_healthy_cluster(sight, kinds)):
+    if Kind.SCALE in kinds or (fault.kind is Kind.LOSE_NODE and _needs_healthy_cluster(view, kinds)):
         return NotPossible("the cluster isn't healthy")
     # Without the control plane, no member can be replaced.
     possible = nodes[1:] if fault.kind is Kind.LOSE_NODE else nodes
     candidates = [
-        node for node in possible if sight.on(node) and sight.has_quorum_without(_affected(under_way) | sight.on(node))
+        node for node in possible if view.on(node) and view.has_quorum_without(_affected(under_way) | view.on(node))
     ]
     if not candidates:
         return NotPossible("the quorum needs every node with voters")
     victim = _pick(candidates, fault)
-    return Target(fault, node=victim, members=sight.on(victim))
+    return Target(fault, node=victim, members=view.on(victim))
 
 
-def _aim_at_network(fault: Fault, sight: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:
+def _aim_at_network(fault: Fault, view: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:
     kinds = {each.fault.kind for each in under_way}
     if wait := _needs_no_other_fault(kinds):
         return wait
     if fault.kind is Kind.SILENCE:
         return Target(fault)
-    return _needs_healthy_cluster(sight, kinds) or Target(fault, members=sight.voters)
+    return _needs_healthy_cluster(view, kinds) or Target(fault, members=view.voters)
 
 
-def _aim_at_operator(fault: Fault, sight: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:
+def _aim_at_operator(fault: Fault, view: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:
     kinds = {each.fault.kind for each in under_way}
     if fault.kind is Kind.CUT_OPERATOR and (wait := _needs_no_other_fault(kinds)):
         return wait
-    if wait := _needs_active_operator(sight, kinds):
+    if wait := _needs_active_operator(view, kinds):
         return wait
-    node = sight.operators[sight.leader]
+    node = view.operators[view.leader]
     if node in {each.node for each in under_way}:
         return NotPossible("another fault affects the active operator's node")
-    return Target(fault, pod=sight.leader, node=node)
+    return Target(fault, pod=view.leader, node=node)
 
 
-def _needs_healthy_cluster(sight: ClusterView, kinds: Collection[Kind]) -> NotPossible | None:
-    if sight.whole and OF_THE_OPERATOR.issuperset(kinds):
+def _needs_healthy_cluster(view: ClusterView, kinds: Collection[Kind]) -> NotPossible | None:
+    if view.whole and OF_THE_OPERATOR.issuperset(kinds):
         return None
     return NotPossible("the cluster isn't healthy")
 
@@ -255,10 +251,10 @@ def _needs_no_other_fault(kinds: Collection[Kind]) -> NotPossible | None:
     return NotPossible(f"another fault is active: {', '.join(sorted(busy))}") if busy else None
 
 
-def _needs_active_operator(sight: ClusterView, kinds: Collection[Kind]) -> NotPossible | None:
+def _needs_active_operator(view: ClusterView, kinds: Collection[Kind]) -> NotPossible | None:
     if OF_THE_OPERATOR.intersection(kinds):
         return NotPossible("the operator hasn't recovered")
-    return None if sight.leader else NotPossible("no operator is active")
+    return None if view.leader else NotPossible("no operator is active")
 
 
 def _affected(under_way: Sequence[Target]) -> frozenset[str]:

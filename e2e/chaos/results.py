@@ -41,7 +41,7 @@ class Result:
     seed: str
     seconds: float
     records: Sequence[InjectedFault]
-    passed_over: Sequence[SkippedFault]
+    skipped: Sequence[SkippedFault]
     operations: Sequence[Operation]
     recovered_after: float | None
     violations: Sequence[Violation]
@@ -117,9 +117,9 @@ class Result:
                 for each in self.violations
             ],
             "faults_in_order": [_fault(record, start) for record in self.records],
-            "passed_over": [
+            "skipped": [
                 {"number": each.fault.number, "kind": str(each.fault.kind), "reason": each.reason}
-                for each in self.passed_over
+                for each in self.skipped
             ],
         }
 

@@ -56,22 +56,22 @@ class Environment:
 
 
 def run(
-    arena: Environment, faults: Iterator[Fault], *, seconds: float, seed: str, say: Callable[[str], None]
+    environment: Environment, faults: Iterator[Fault], *, seconds: float, seed: str, say: Callable[[str], None]
 ) -> Result:
     """Inject `faults` for up to `seconds` while an application runs. Then check the results and return them.
 
     `say` gets a line about each event. Nodes and networks always work again in the end. Raises AssertionError if the
     cluster doesn't work before the first fault, and LocalClusterError if a fault can't be undone.
     """
-    target = arena.target.apply(replicas=BASE, **SPEC).becomes_healthy()
+    target = environment.target.apply(replicas=BASE, **SPEC).becomes_healthy()
     order = Settings(str(target.kube.kubeconfig), target.namespace, target.name, KEYS, RATE, CLIENTS, seed)
-    tools = Tools(arena.cluster, arena.operator, target)
+    tools = Tools(environment.cluster, environment.operator, target)
     try:
         arguments = target.kube, target.namespace, target.name
         with Observer(*arguments) as observer, StatusComparer(*arguments) as comparer, Traffic(order) as traffic:
             _wait_for_writes(traffic)
             began = time.monotonic()
-            driver = Driver(tools, observer, faults, arena.cluster.nodes, say)
+            driver = Driver(tools, observer, faults, environment.cluster.nodes, say)
             driver.run(seconds)
             ended = time.monotonic()
             say("no more faults; waiting until the cluster has recovered")
@@ -86,7 +86,7 @@ def run(
         seed=seed,
         seconds=ended - began,
         records=tuple(driver.records),
-        passed_over=tuple(driver.passed_over),
+        skipped=tuple(driver.skipped),
         operations=tuple(operations),
         recovered_after=whole_after,
         violations=(*found, *verdict.violations),

@@ -36,5 +36,5 @@ def test_overlapping_faults_lose_no_acknowledged_write_and_the_cluster_recovers(
     result = run(Environment(cluster, operator, orders), iter(FAULTS), seconds=inf, seed=SEED, say=note)
     results.write(result)
     assert result.violations == ()
-    assert not result.passed_over
+    assert not result.skipped
     assert len(result.records) == len(FAULTS)

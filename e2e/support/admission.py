@@ -289,8 +289,8 @@ class ReviewServer:
     """
 
     def __init__(self, address: IPv4Address, answer: Response) -> None:
-        authority = CA("admission CA", now=datetime.now(UTC))
-        self.ca = authority.certificate
+        ca = CA("admission CA", now=datetime.now(UTC))
+        self.ca = ca.certificate
         self.asked = False
         self._answer = answer
         self._closing = threading.Event()
@@ -298,7 +298,7 @@ class ReviewServer:
         self.port = self._server.server_port
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         with tempfile.NamedTemporaryFile("w") as file:
-            identity = authority.issue("admission", addresses=[address])
+            identity = ca.issue("admission", addresses=[address])
             file.write(identity.certificate + identity.key)
             file.flush()
             context.load_cert_chain(file.name)

@@ -51,7 +51,7 @@ def quorum_always_runs(orders: EtcdCluster) -> Iterator[None]:
         before = orders.pods()
         yield
         after = orders.pods()
-    seen = (*before, *(sighting.object for sighting in watch.changes()), *after)
+    seen = (*before, *(change.object for change in watch.changes()), *after)
     removed = voters - set(orders.members())
     found = [outage for outage in outages(seen) if outage.member not in removed]
     assert not (losses := quorum_losses(found, voters)), f"fewer than a quorum of {sorted(voters)} ran: {losses[0]}"

@@ -30,7 +30,7 @@ class Watch:
         self._kube = kube
         self._namespace = namespace
         self._kinds = tuple(kinds)
-        self._sightings: list[Change] = []
+        self._changes: list[Change] = []
         self._present: dict[Kind, dict[str, Json]] = {kind: {} for kind in self._kinds}
         self._streams: list[subprocess.Popen[str]] = []
         self._readers: list[threading.Thread] = []
@@ -53,7 +53,7 @@ class Watch:
 
     def changes(self) -> tuple[Change, ...]:
         """Return all changes until now, in order of arrival."""
-        return tuple(self._sightings)
+        return tuple(self._changes)
 
     def present(self, kind: Kind) -> dict[str, Json]:
         """Return the latest known state of each object of `kind` that hasn't been deleted, by name."""
@@ -76,7 +76,7 @@ class Watch:
                     self._record(Change(time.monotonic(), kind, event["object"], gone=event["type"] == "DELETED"))
 
     def _record(self, seen: Change) -> None:
-        self._sightings.append(seen)
+        self._changes.append(seen)
         present, name = self._present[seen.kind], seen.object["metadata"]["name"]
         if seen.gone:
             present.pop(name, None)

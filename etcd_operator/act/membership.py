@@ -46,17 +46,17 @@ class MembershipExecutor:
         others are asked if the leader doesn't respond or considers a member disconnected, which can last indefinitely
         after that member was recreated, although they can reach each other (etcd-io/etcd#14523).
         """
-        anybody = isinstance(step, AddLearner | Remove)
-        *first, last = self._answering(or_any=anybody)
+        any_member = isinstance(step, AddLearner | Remove)
+        *first, last = self._answering(or_any=any_member)
         for at in first:
             try:
-                return await self._take(step, at, leads=not anybody)
+                return await self._run_step(step, at, leads=not any_member)
             except RefusedError as error:
                 if error.reason is not Refusal.UNHEALTHY_CLUSTER:
                     raise
-        return await self._take(step, last, leads=not anybody)
+        return await self._run_step(step, last, leads=not any_member)
 
-    async def _take(self, step: EtcdStep, at: Endpoint, *, leads: bool) -> None:
+    async def _run_step(self, step: EtcdStep, at: Endpoint, *, leads: bool) -> None:
         await self._unchanged(at, leads=leads)
         check_lease(self.remaining, within=CHANGE_WITHIN, what=f"{type(step).__name__} {step.member}")
         match step:
@@ -97,11 +97,11 @@ class MembershipExecutor:
             if status.leader_id != status.member_id:
                 raise StaleStepError(f"{at.member} is no longer the leader")
         now = await self.etcd.member_list(at, within=READ_WITHIN)
-        if isinstance(known, Unknown) or _essence(now) != _essence(known):
+        if isinstance(known, Unknown) or _comparable(now) != _comparable(known):
             raise StaleStepError("etcd's member list has changed")
 
 
-def _essence(members: MemberList) -> set[tuple[int, tuple[str, ...], bool, bool]]:
+def _comparable(members: MemberList) -> set[tuple[int, tuple[str, ...], bool, bool]]:
     return {_entry(member) for member in members.members}
 
 

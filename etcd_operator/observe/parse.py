@@ -45,7 +45,7 @@ SELECTED_NODE = "volume.kubernetes.io/selected-node"
 GROWTH = frozenset({"Resizing", "FileSystemResizePending", "ControllerResizeError", "NodeResizeError"})
 """The conditions of a claim whose volume is being expanded."""
 
-ASK = "--peers="
+PEERS_FLAG = "--peers="
 
 NOT_NAMED = "couldn't find local name"
 """etcd's message on an empty directory if `--initial-cluster` doesn't name the member."""
@@ -232,7 +232,7 @@ def pod(body: Json) -> Pod:
         not_ready_reason=unready,
         not_ready_since=_moment(conditions["Ready"].get("lastTransitionTime")) if unready else None,
         start_check_running="running" in check.get("state", {}),
-        start_check_peers=_asks(body["spec"]),
+        start_check_peers=_start_check_peers(body["spec"]),
         first_start=_is_first_start(body["spec"]),
         pulls_image_first=bool(_container(body["spec"].get("initContainers", ()), VERSION_CONTAINER)),
         has_start_check=bool(_container(body["spec"].get("initContainers", ()), START_CHECK_CONTAINER)),
@@ -262,11 +262,11 @@ def _has_run(container: Json) -> bool:
     return not {"running", "terminated"}.isdisjoint({*container.get("state", {}), *container.get("lastState", {})})
 
 
-def _asks(spec: Json) -> tuple[str, ...]:
+def _start_check_peers(spec: Json) -> tuple[str, ...]:
     """Return the peer URLs that the Pod's start check asks."""
     arguments = _container(spec.get("initContainers", ()), START_CHECK_CONTAINER).get("args", ())
-    asked = next((argument for argument in arguments if argument.startswith(ASK)), ASK)
-    return tuple(url for url in asked.removeprefix(ASK).split(",") if url)
+    asked = next((argument for argument in arguments if argument.startswith(PEERS_FLAG)), PEERS_FLAG)
+    return tuple(url for url in asked.removeprefix(PEERS_FLAG).split(",") if url)
 
 
 def _is_first_start(spec: Json) -> bool:
@@ -290,7 +290,7 @@ def _problem(spec: Json, status: Json, conditions: dict[str, Json]) -> Problem |
     in_turn = _up_to_etcd(spec, status, initialized=conditions.get("Initialized", {}).get("status") == "True")
     if any(_is_own(container) and "running" in container.get("state", {}) for container in in_turn):
         return None
-    return next(_troubles(in_turn), None)
+    return next(_container_problems(in_turn), None)
 
 
 def _up_to_etcd(spec: Json, status: Json, *, initialized: bool) -> list[Json]:
@@ -314,13 +314,13 @@ def _unready(status: Json, ready: Json) -> str:
     etcd = _container(containers, ETCD_CONTAINER)
     if ready.get("status") != "False" or ready.get("reason") not in KUBELET_UNREADY or not etcd.get("ready"):
         return ""
-    trouble = next(_troubles([container for container in containers if not _is_own(container)]), None)
+    trouble = next(_container_problems([container for container in containers if not _is_own(container)]), None)
     return trouble.message if trouble else str(ready.get("message", ready["reason"]))
 
 
-def _troubles(containers: list[Json]) -> Iterator[Problem]:
+def _container_problems(containers: list[Json]) -> Iterator[Problem]:
     for container in containers:
-        problem = _trouble(container)
+        problem = _container_problem(container)
         if problem is not None and not _is_own(container):
             named = problem.cause is Cause.CRASHING
             problem = Problem(Cause.INJECTED, problem.message if named else f"{container['name']}: {problem.message}")
@@ -328,7 +328,7 @@ def _troubles(containers: list[Json]) -> Iterator[Problem]:
             yield problem
 
 
-def _trouble(container: Json) -> Problem | None:
+def _container_problem(container: Json) -> Problem | None:
     name, state = container["name"], container.get("state", {})
     waiting, last = state.get("waiting", {}), container.get("lastState", {}).get("terminated", {})
     reason = waiting.get("reason", "")

@@ -13,7 +13,7 @@ from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
 from etcd_operator.observe import parse
 from etcd_operator.observe.backup import container_error, in_fields, report_of, unscheduled
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, MADE_FROM, PROGRESS_PORT, PUBLISH, RESTORE
+from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, PROGRESS_PORT, PUBLISH, RESTORE, SPEC_HASH
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -42,7 +42,7 @@ def parse_restore_pod(body: Json) -> RestorePod:
     ends_by = body["metadata"].get("deletionTimestamp")
     return RestorePod(
         meta=identity,
-        made_from=identity.annotations.get(MADE_FROM, ""),
+        spec_hash=identity.annotations.get(SPEC_HASH, ""),
         reports={name: report_of(end) for name, end in over.items()},
         error=in_fields(container_error(own[failed[0]])) if failed else words,
         ended=_last_end(body, over) if done else None,

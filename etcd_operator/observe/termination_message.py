@@ -17,11 +17,11 @@ def exit_reason(message: str) -> str:
     """Return the last line of `message` that says why a container exited; empty if there is none."""
     lines = message.strip().splitlines()
     whole = lines[1:] if len(message.encode()) >= KEPT and len(lines) > 1 else lines
-    said = (_said(line) for line in reversed(whole))
+    said = (_fatal_message(line) for line in reversed(whole))
     return next((words for words in said if words), "")[:LONGEST]
 
 
-def _said(line: str) -> str:
+def _fatal_message(line: str) -> str:
     """Return message and error of a log line, if its level ends a process."""
     if not line.startswith("{"):
         return line.strip()

@@ -11,7 +11,7 @@ from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import ConditionType
 from etcd_operator.etcd.name_set import may_have
 from etcd_operator.plan.model import Create, Delete
-from etcd_operator.resources.backup_job import backup_job, made_from
+from etcd_operator.resources.backup_job import backup_job, spec_hash
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CLUSTER_UID
 
@@ -143,7 +143,7 @@ def _running(seen: BackupObservation, job: BackupJob, agent: StartCheckImage) ->
         # Kubernetes starts no other Pod before this one has ended, which a lost node never reports.
         return BackupPlan(phase, steps=(Delete(Kind.JOB, job.meta, "its node is lost; another Job continues"),))
     if not job.ended:
-        outdated = job.error and not saved and (body := _job(seen, agent)) and made_from(body) != job.made_from
+        outdated = job.error and not saved and (body := _job(seen, agent)) and spec_hash(body) != job.spec_hash
         again = Delete(Kind.JOB, job.meta, "it can't start, and its settings have changed")
         return BackupPlan(phase, job.error, (again,) if outdated else ())
     lost = job.manifest is None and job.succeeded

@@ -54,5 +54,5 @@ def stop_traffic(
 
 def wait_for_stop(state: ClusterState, action: Action, member: str, reason: str) -> Plan:
     """Wait for a Pod to end. If its node is lost, say so, because no kubelet can report the end."""
-    absence = node_outage(state, member)
-    return wait(state, action, reason if absence is None else f"{reason}; {absence.message}", soon=True)
+    outage = node_outage(state, member)
+    return wait(state, action, reason if outage is None else f"{reason}; {outage.message}", soon=True)

@@ -208,11 +208,11 @@ def read_membership(state: ClusterState) -> Membership | None:
         return None
     named = {*state.record.all_members, *(leaving.member for leaving in state.record.pending_cleanup)}
     ours: dict[str, Member] = {}
-    foreign: list[Member] = []
+    unmanaged: list[Member] = []
     for entry in agreed.members:
         name = member_of(state.identity, entry.peer_urls, state.spec.tls)
         if name is None or (not entry.is_learner and name not in named):
-            foreign.append(entry)
+            unmanaged.append(entry)
         else:
             ours[name] = entry
     views = state.observed.etcd.views
@@ -230,7 +230,7 @@ def read_membership(state: ClusterState) -> Membership | None:
     return Membership(
         voters=voters,
         learners={name: entry for name, entry in ours.items() if entry.is_learner},
-        unmanaged=tuple(foreign),
+        unmanaged=tuple(unmanaged),
         in_quorum=healthy,
         remaining=frozenset(name for name in healthy if not is_stopping(state, name)),
         reads_ok=current,

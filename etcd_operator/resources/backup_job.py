@@ -52,7 +52,7 @@ STORE = f"{GROUP}/store"
 LOCATION = f"{GROUP}/location"
 """The annotation with the bucket and folder. An EtcdBackupStore that was recreated may use others."""
 
-MADE_FROM = f"{GROUP}/applied-settings"
+SPEC_HASH = f"{GROUP}/applied-settings"
 """The annotation with a hash of the Job's spec, which is immutable."""
 
 SAVE, RESTORE, SERVE, CHECK, PRUNE = "save", "restore", "etcd", "check", "prune"
@@ -68,7 +68,7 @@ KEPT_AFTER_END = 24 * 60 * 60
 """Seconds for which a failed Job and its logs are kept."""
 
 _WORK, _TLS = "/work", "/etc/etcd-tls"
-_ROOM = 3
+_WORK_VOLUME_FACTOR = 3
 """Space for the restore test, as a multiple of the database size."""
 
 
@@ -77,7 +77,7 @@ def job_name(backup: str, uid: str) -> str:
     return f"{backup[:40].rstrip('-.').replace('.', '-')}-{hashlib.sha256(uid.encode()).hexdigest()[:10]}"
 
 
-def made_from(job: Json) -> str:
+def spec_hash(job: Json) -> str:
     """Return a hash of everything that defines what a Job does."""
     return hashlib.sha256(json.dumps(job["spec"], sort_keys=True).encode()).hexdigest()[:16]
 
@@ -130,7 +130,7 @@ def backup_job(
             "template": {"metadata": {"labels": labels}, "spec": _pod(seen, cluster, settings, store, agent)},
         },
     }
-    body["metadata"]["annotations"][MADE_FROM] = made_from(body)
+    body["metadata"]["annotations"][SPEC_HASH] = spec_hash(body)
     return body
 
 
@@ -227,7 +227,7 @@ def _files(spec: ClusterSpec) -> tuple[Json, ...]:
 
 
 def _volumes(identity: Identity, spec: ClusterSpec, settings: BackupSettings, store: StoreSpec) -> Iterator[Json]:
-    yield work_volume(settings.storage_class_name, _ROOM * tuning(spec).quota)
+    yield work_volume(settings.storage_class_name, _WORK_VOLUME_FACTOR * tuning(spec).quota)
     if spec.tls.client is not ClientTLS.OFF:
         yield {"name": "tls", "secret": {"secretName": identity.operator_secret, "defaultMode": 0o440}}
     yield from store_volumes(store)

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 RESTORES = f"{GROUP}/restores"
 """The label of these Pods. They don't have the label of a member."""
 
-MADE_FROM = f"{GROUP}/applied-settings"
+SPEC_HASH = f"{GROUP}/applied-settings"
 """The annotation with a hash of the Pod's original spec. Admission webhooks may have changed the spec since."""
 
 FIND, FETCH, RESTORE, DEFRAGMENT, PUBLISH = "find", "fetch", "restore", "defragment", "publish"
@@ -164,10 +164,10 @@ def _resources(spec: ClusterSpec) -> Json:
 def _body(identity: Identity, name: str, pod: Json) -> Json:
     labels = {**cluster_labels(identity), RESTORES: "true"}
     about = metadata(identity, name, labels)
-    made_from = hashlib.sha256(json.dumps(pod, sort_keys=True).encode()).hexdigest()[:16]
+    spec_hash = hashlib.sha256(json.dumps(pod, sort_keys=True).encode()).hexdigest()[:16]
     return {
         "apiVersion": "v1",
         "kind": "Pod",
-        "metadata": {**about, "annotations": {MADE_FROM: made_from}},
+        "metadata": {**about, "annotations": {SPEC_HASH: spec_hash}},
         "spec": pod,
     }

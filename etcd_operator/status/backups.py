@@ -58,7 +58,9 @@ def backup_health(seen: Observation) -> BackupHealth:
     last_tested = _newest(backup for backup in backups if backup.tested)
     problem = next(_problems(seen, settings, backups), None)
     if problem is None:
-        return BackupHealth(last, last_tested, healthy=True, reason=Reason.BACKED_UP, message=_words(last, last_tested))
+        return BackupHealth(
+            last, last_tested, healthy=True, reason=Reason.BACKED_UP, message=_message(last, last_tested)
+        )
     return BackupHealth(last, last_tested, healthy=False, reason=problem[0], message=problem[1])
 
 
@@ -129,6 +131,6 @@ def _saved(backup: Backup) -> datetime:
     return backup.saved_at or backup.created
 
 
-def _words(last: Backup | None, last_tested: Backup | None) -> str:
+def _message(last: Backup | None, last_tested: Backup | None) -> str:
     ages = [("the last backup", last), ("the last one that passed a restore test", last_tested)]
     return ", ".join(f"{what} is from {timestamp(each.saved_at)}" for what, each in ages if each and each.saved_at)

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 TRUE, FALSE, UNKNOWN = "True", "False", "Unknown"
 NOT_BOOTSTRAPPED = "the cluster has not bootstrapped yet"
-CANNOT_ASK = "no member responds to the operator"
+NO_MEMBER_RESPONDS = "no member responds to the operator"
 HIBERNATED = "spec.replicas is 0: no member runs, and every volume is kept"
 
 
@@ -68,7 +68,7 @@ def _available(seen: Observation, plan: Plan, state: Health) -> _Finding:
     if not plan.record.accepts_clients:
         return _Finding(kind, FALSE, *_not_started(plan))
     if state.has_quorum is None:
-        return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, CANNOT_ASK)
+        return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
     return _Finding(kind, *_served(seen, state))
 
 
@@ -106,7 +106,7 @@ def _has_quorum(seen: Observation, plan: Plan, state: Health) -> _Finding:
     if not plan.record.accepts_clients:
         return _Finding(kind, FALSE, *_not_started(plan))
     if state.has_quorum is None:
-        return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, CANNOT_ASK)
+        return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
     reason = Reason.QUORUM_HEALTHY if state.has_quorum else Reason.NO_QUORUM
     return _Finding(kind, TRUE if state.has_quorum else FALSE, reason, _counted(state))
 
@@ -131,7 +131,7 @@ def _degraded(seen: Observation, plan: Plan, state: Health) -> _Finding:
     if not seen.cluster.record.accepts_clients:
         return _Finding(kind, FALSE, *_not_started(plan))
     if state.has_quorum is None:
-        return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, CANNOT_ASK)
+        return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
     found = degraded_reason(seen, state)
     if found is None:
         return _Finding(kind, FALSE, Reason.ALL_HEALTHY, "every member is healthy")
@@ -174,11 +174,11 @@ def _backup_healthy(seen: Observation) -> _Finding:
 
 def _unowned(seen: Observation) -> dict[str, list[str]]:
     """Return objects with the cluster's name that don't belong to it, by owner."""
-    earlier, foreign = list[str](), list[str]()
+    earlier, conflicting = list[str](), list[str]()
     for unowned in seen.unowned:
         ours = unowned.cluster_uid in {"", seen.cluster.meta.uid}
-        (foreign if ours else earlier).append(f"{unowned.kind} {unowned.name}")
-    return {"of an earlier cluster": earlier, "not owned by this one": foreign}
+        (conflicting if ours else earlier).append(f"{unowned.kind} {unowned.name}")
+    return {"of an earlier cluster": earlier, "not owned by this one": conflicting}
 
 
 def _node_loss_recovery(seen: Observation) -> _Finding:

@@ -66,7 +66,7 @@ def build(seen: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], memory
         "endpoints": cluster_endpoint(identity, cluster.spec.tls),
         "clientService": identity.client_service,
         "clientSecret": identity.client_secret,
-        "whenDeleted": _on_delete(seen),
+        "whenDeleted": _when_deleted(seen),
         "largestVolume": quantity(max(volumes)) if (volumes := _volumes(seen, record)) else None,
         "defaultedSettings": _defaulted_settings(seen, record),
         "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(seen)] or None,
@@ -138,7 +138,7 @@ def _numbers(version: str) -> list[int]:
     return [int(number) for number in re.findall(r"\d+", version)]
 
 
-def _on_delete(seen: Observation) -> WhenDeleted | None:
+def _when_deleted(seen: Observation) -> WhenDeleted | None:
     """Return what Kubernetes will do with the claims as they are now."""
     if not seen.claims:
         return None

@@ -103,11 +103,11 @@ def _serves(seen: Observation, name: str) -> bool:
 
 
 def _without_process(seen: Observation, name: str) -> tuple[str, str]:
-    pod, deserted = seen.pods.get(name), seen.node_of_missing_pod(name)
+    pod, lost_node = seen.pods.get(name), seen.node_of_missing_pod(name)
     if pod is None and not seen.cluster.spec.replicas:
         return "Stopped", ""
-    if deserted is not None:
-        return "PodMissing", f"no new Pod while node {deserted.name} is lost: etcd may still run there"
+    if lost_node is not None:
+        return "PodMissing", f"no new Pod while node {lost_node.name} is lost: etcd may still run there"
     if pod is None:
         return "PodMissing", "no Pod"
     return ("Starting", "") if pod.problem is None else ("Blocked", f"{pod.problem.cause}: {pod.problem.message}")

@@ -51,14 +51,14 @@ class HighestRevisions:
         """Forget all other clusters."""
         self._revisions = {cluster: found for cluster, found in self._revisions.items() if cluster in clusters}
 
-    def text(self, *, room: int) -> tuple[str, int]:
-        """Return it in at most `room` bytes, and the number of clusters that were left out.
+    def text(self, *, max_bytes: int) -> tuple[str, int]:
+        """Return it in at most `max_bytes` bytes, and the number of clusters that were left out.
 
         It is compact JSON: UID to revision, member and seconds since the epoch. Clusters whose revision hasn't changed
         for the longest time are left out first.
         """
         entries: list[str] = []
-        left, revisions = room - len("{}"), self._revisions
+        left, revisions = max_bytes - len("{}"), self._revisions
         for cluster, found in sorted(revisions.items(), key=lambda item: item[1].at, reverse=True):
             said = [found.revision, found.member, int(found.at.timestamp())]
             entry = f"{json.dumps(cluster)}:{json.dumps(said, separators=(',', ':'))}"

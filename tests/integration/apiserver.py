@@ -285,16 +285,16 @@ def _write_certificates(directory: Path) -> None:
     """Write ca.crt, the API server's serving.crt and serving.key, and service-account.key."""
     ca_key, serving = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
     ca = _sign(
-        "test authority",
+        "test CA",
         public=ca_key.public_key(),
-        issuer="test authority",
+        issuer="test CA",
         key=ca_key,
         extension=x509.BasicConstraints(ca=True, path_length=0),
     )
     certificate = _sign(
         "kube-apiserver",
         public=serving.public_key(),
-        issuer="test authority",
+        issuer="test CA",
         key=ca_key,
         extension=x509.SubjectAlternativeName([x509.IPAddress(IPv4Address("127.0.0.1"))]),
     )

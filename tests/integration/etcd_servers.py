@@ -199,7 +199,7 @@ class Server:
     version: Version
     name: str
     directory: Path
-    authorities: CAs | None
+    cas: CAs | None
     client_port: int
     peer_port: int
     _container: DockerContainer | None = field(default=None, repr=False)
@@ -222,10 +222,10 @@ class Server:
     def endpoint(self, *, cluster_id: int | None = None, by: pki.KeyPair | None = None) -> Endpoint:
         """Return the endpoint for clients. `by` replaces the application's client certificate."""
         tls = None
-        if self.authorities is not None:
-            shown = by or self.authorities.application
+        if self.cas is not None:
+            shown = by or self.cas.application
             tls = Tls(
-                ca=self.authorities.client.certificate,
+                ca=self.cas.client.certificate,
                 certificate=shown.certificate,
                 key=shown.key,
                 server_name=self.host_name,
@@ -234,12 +234,12 @@ class Server:
 
     def write_certificates(self) -> None:
         """Issue and write both certificates, as for a first start or a renewal."""
-        assert self.authorities is not None
+        assert self.cas is not None
         now = datetime.now(UTC)
         names = (self.host_name, "localhost", "127.0.0.1")
         for use, ca, profile in (
-            ("peer", self.authorities.peer, pki.Profile.PEER),
-            ("client", self.authorities.client, pki.Profile.SERVER),
+            ("peer", self.cas.peer, pki.Profile.PEER),
+            ("client", self.cas.client, pki.Profile.SERVER),
         ):
             leaf = pki.issue(ca, profile, common_name=self.name, names=names, fresh=pki.fresh(), now=now)
             (self.directory / f"{use}-ca.crt").write_bytes(ca.certificate)
@@ -255,7 +255,7 @@ class Server:
         environment: Mapping[str, str] | None = None,
     ) -> None:
         """Start the server, with the three flags about the initial cluster unless `initial_cluster` is None."""
-        if self.authorities is not None and not (self.directory / "peer.crt").exists():
+        if self.cas is not None and not (self.directory / "peer.crt").exists():
             self.write_certificates()
         self.run(
             (
@@ -341,8 +341,8 @@ class Server:
     def _http(self, path: str, body: bytes | None = None) -> bytes:
         """Return the response of the client port to a GET, or to a POST if there is a body."""
         context = None
-        if self.authorities is not None:
-            context = tls_context(self.directory, self.authorities.client.certificate, self.authorities.application)
+        if self.cas is not None:
+            context = tls_context(self.directory, self.cas.client.certificate, self.cas.application)
         request = urllib.request.Request(f"{self._scheme}://127.0.0.1:{self.client_port}/{path}", data=body)  # noqa: S310
         with urllib.request.urlopen(request, context=context, timeout=_DEADLINE) as reply:  # noqa: S310 - as above
             answer: bytes = reply.read()
@@ -361,10 +361,10 @@ class Server:
 
     @property
     def _scheme(self) -> str:
-        return "http" if self.authorities is None else "https"
+        return "http" if self.cas is None else "https"
 
     def _tls_arguments(self) -> tuple[str, ...]:
-        if self.authorities is None:
+        if self.cas is None:
             return ()
         return (
             "--client-cert-auth=true",
@@ -386,7 +386,7 @@ class Lab:
     directory: Path
     servers: list[Server] = field(default_factory=list)
 
-    def server(self, version: Version, name: str, *, authorities: CAs | None = None) -> Server:
+    def server(self, version: Version, name: str, *, cas: CAs | None = None) -> Server:
         """Return a member that isn't started yet."""
         directory = self.directory / f"{len(self.servers)}-{name}"
         directory.mkdir(parents=True)
@@ -395,7 +395,7 @@ class Lab:
             version=version,
             name=name,
             directory=directory,
-            authorities=authorities,
+            cas=cas,
             client_port=client_port,
             peer_port=peer_port,
         )
@@ -403,10 +403,10 @@ class Lab:
         return server
 
     def cluster(
-        self, version: Version, size: int, *, authorities: CAs | None = None, arguments: Sequence[str] = ()
+        self, version: Version, size: int, *, cas: CAs | None = None, arguments: Sequence[str] = ()
     ) -> list[Server]:
         """Start members at the same time with the same `--initial-cluster`, and return them."""
-        servers = [self.server(version, f"m{number}", authorities=authorities) for number in range(size)]
+        servers = [self.server(version, f"m{number}", cas=cas) for number in range(size)]
         for server in servers:
             server.start(servers, arguments=arguments)
         return servers
@@ -417,16 +417,16 @@ class Lab:
         version: Version,
         size: int,
         *,
-        authorities: CAs | None = None,
+        cas: CAs | None = None,
         arguments: Sequence[str] = (),
     ) -> list[Server]:
         """Return a new cluster whose members are healthy and connected to each other.
 
-        A member may consider another one disconnected indefinitely (etcd-io/etcd#14523, test_held_for_gone.py). Then
+        A member may consider another one disconnected indefinitely (etcd-io/etcd#14523, test_false_disconnect.py). Then
         another cluster is started.
         """
         while True:
-            servers = await asyncio.to_thread(self.cluster, version, size, authorities=authorities, arguments=arguments)
+            servers = await asyncio.to_thread(self.cluster, version, size, cas=cas, arguments=arguments)
             for server in servers:
                 await healthy(client, server)
             if await _are_connected(servers):

@@ -168,14 +168,12 @@ def test_caching_dns_returns_outdated_answers(cluster: LocalCluster) -> None:
 def test_a_loaded_image_keeps_its_name(cluster: LocalCluster) -> None:
     etcd = images.etcd("3.7")
     images.load_into_engine(etcd)
-    engine.client().images.get(etcd.ref).tag("localhost/somebody/etcd", "mine")
-    cluster.load_image("localhost/somebody/etcd:mine")
+    engine.client().images.get(etcd.ref).tag("localhost/user/etcd", "mine")
+    cluster.load_image("localhost/user/etcd:mine")
     for node in cluster.nodes:
-        assert "localhost/somebody/etcd:mine" in cluster.exec_on_node(
-            node, ["ctr", "-n", "k8s.io", "images", "ls", "-q"]
-        )
-    with pytest.raises(LocalClusterError, match="has no image localhost/nobody:1"):
-        cluster.load_image("localhost/nobody:1")
+        assert "localhost/user/etcd:mine" in cluster.exec_on_node(node, ["ctr", "-n", "k8s.io", "images", "ls", "-q"])
+    with pytest.raises(LocalClusterError, match="has no image localhost/missing:1"):
+        cluster.load_image("localhost/missing:1")
 
 
 def test_the_error_for_an_unknown_node_lists_the_existing_ones(cluster: LocalCluster) -> None:

@@ -286,7 +286,7 @@ def test_an_invalid_annotation_of_the_lease_is_replaced(place: OwnNamespace) -> 
 
 
 def test_the_operator_can_hold_a_lease_that_has_no_room_for_its_annotation(place: OwnNamespace) -> None:
-    key = "somebody.example/notes"
+    key = "other.example/notes"
     place.make_lease({key: "x" * (MAX_ANNOTATION_BYTES - len(key))})
     with place.operator() as replica:
         eventually(lambda: replica.metric(LEADING) == 1, what="it leads")

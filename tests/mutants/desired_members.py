@@ -63,13 +63,13 @@ LOSS = mutations(
     ("a member on a lost node is not replaced at once", "return self.replaceable <= now", "return True"),
     (
         "a member that responds is not lost",
-        "if view is not None and (view.healthy or view.reads_ok) and not _another(state, member):",
-        "if view is None and not _another(state, member):",
+        "if view is not None and (view.healthy or view.reads_ok) and not _wrong_member_data(state, member):",
+        "if view is None and not _wrong_member_data(state, member):",
     ),
     ("a member whose reads work is not lost", "(view.healthy or view.reads_ok)", "view.healthy"),
     (
         "a member that reports another member's ID is lost",
-        "view.reads_ok) and not _another(state, member):",
+        "view.reads_ok) and not _wrong_member_data(state, member):",
         "view.reads_ok):",
     ),
     (
@@ -327,21 +327,25 @@ MEMBER_SELECTION = mutations(
     ),
     (
         "a replacement is named before the old member is removed",
-        "staying = len(record.voters) - (1 if record.removing is not None else 0)",
-        "staying = len(record.voters)",
+        "remaining = len(record.voters) - (1 if record.removing is not None else 0)",
+        "remaining = len(record.voters)",
     ),
     (
         "surplus joining members are given up",
-        "(hopeful, key=by_progress)[:missing]",
-        "(hopeful, key=by_progress)",
+        "(viable, key=by_progress)[:missing]",
+        "(viable, key=by_progress)",
     ),
-    ("a voter that has just joined is not chosen for removal", " or _has_just_come(state, listed, leaving):", ":"),
+    ("a voter that has just joined is not chosen for removal", " or _is_new_replacement(state, listed, leaving):", ":"),
     (
         "a voter that has just joined is chosen if it has a problem",
-        "    return member not in listed.in_quorum and gets_on and",
-        "    return member not in listed.in_quorum and",
+        "in_quorum and progressing and",
+        "in_quorum and",
     ),
-    ("when scaling down, a voter that has just joined can be chosen", "and gets_on and others and", "and gets_on and"),
+    (
+        "when scaling down, a voter that has just joined can be chosen",
+        "and progressing and others and",
+        "and progressing and",
+    ),
     (
         "a healthy member is not replaced like a lost one",
         "    if member in listed.in_quorum or pod is None or",
@@ -360,8 +364,8 @@ MEMBER_SELECTION = mutations(
     ),
     (
         "a member with a new volume votes before an old one is removed",
-        "+ _surge(state, record) - staying",
-        "- staying",
+        "+ _surge(state, record) - remaining",
+        "- remaining",
     ),
     (
         "no extra member joins while a lost one is replaced",

@@ -71,7 +71,7 @@ CHANGES = (
         ),
         (
             "a healthy member is removed only if a quorum remains",
-            "    if not may_remove_healthy(listed.size, staying):\n        return None\n",
+            "    if not may_remove_healthy(listed.size, remaining):\n        return None\n",
             "",
         ),
         (
@@ -91,13 +91,13 @@ CHANGES = (
         ),
         (
             "a member is stopped only if the others are a quorum",
-            "if pod is not None and may_stop(listed.size, staying):",
-            "if pod is not None and staying:",
+            "if pod is not None and may_stop(listed.size, remaining):",
+            "if pod is not None and remaining:",
         ),
         (
             "a member stops before its removal, so that clients reconnect",
-            "if pod is not None and may_stop(listed.size, staying):",
-            "if pod is not None and not staying:",
+            "if pod is not None and may_stop(listed.size, remaining):",
+            "if pod is not None and not remaining:",
         ),
         (
             "a Pod that is already stopping is not deleted again",
@@ -310,7 +310,7 @@ EXECUTION = mutations(
     ),
     (
         "promotions and leadership transfers are sent to the leader only",
-        "self._answering(or_any=anybody)",
+        "self._answering(or_any=any_member)",
         "self._answering(or_any=True)",
     ),
     (
@@ -330,13 +330,13 @@ EXECUTION = mutations(
     ),
     (
         "members are changed only if the observed list is still valid",
-        "isinstance(known, Unknown) or _essence(now) != _essence(known)",
+        "isinstance(known, Unknown) or _comparable(now) != _comparable(known)",
         "isinstance(known, Unknown)",
     ),
     (
         "members are not changed without an observed list",
-        "isinstance(known, Unknown) or _essence(now)",
-        "not isinstance(known, Unknown) and _essence(now)",
+        "isinstance(known, Unknown) or _comparable(now)",
+        "not isinstance(known, Unknown) and _comparable(now)",
     ),
     (
         "a promotion since the observation makes the list outdated",

@@ -18,7 +18,7 @@ MEMBERS = (
             "state.observed.node_of_missing_pod(member) and not may_bootstrap(state, member):",
             "state.observed.node_of_missing_pod(member):",
         ),
-        ("a member that is being removed gets no new Pod", "if not _stays_away(state, member))", ")"),
+        ("a member that is being removed gets no new Pod", "if not _gets_no_pod(state, member))", ")"),
         (
             "other members get their Pods during a removal",
             "if leaving is None or leaving.member != member or member in state.observed.pods:",
@@ -320,8 +320,8 @@ CLEANUP = mutations(
     "plan/rules/cleanup.py",
     (
         "objects are deleted only after the member was removed from etcd",
-        "for leaving in record.pending_cleanup if _is_out(state, leaving.member) for step",
-        "for leaving in record.pending_cleanup for step",
+        "        if _removed_from_etcd(state, leaving.member)\n",
+        "",
     ),
     (
         "no object is deleted while no quorum responds",
@@ -348,7 +348,7 @@ CLEANUP = mutations(
     ),
     (
         "an unrecorded member is cleaned up only if etcd does not list it",
-        "sorted(labelled - kept - named) if _is_out(state, name)]",
+        "sorted(labelled - kept - named) if _removed_from_etcd(state, name)]",
         "sorted(labelled - kept - named)]",
     ),
     (
@@ -376,7 +376,11 @@ CLEANUP = mutations(
         "if not pod.meta.deleting or (away and not pod.meta.ending):",
         "if not pod.meta.ending:",
     ),
-    ("a claim that is retained is not deleted", "claims = {} if keep_claim else seen.claims", "claims = seen.claims"),
+    (
+        "a claim that is retained is not deleted",
+        "claims = {} if retain_volume else seen.claims",
+        "claims = seen.claims",
+    ),
     (
         "a Pod on a ready node is not deleted by force",
         "return node is not None and not node.ready",

@@ -13,7 +13,7 @@ STOPPING = mutations(
     ),
     (
         "a lost node is reported if a Pod does not stop",
-        'reason if absence is None else f"{reason}; {absence.message}"',
+        'reason if outage is None else f"{reason}; {outage.message}"',
         "reason",
     ),
     (

@@ -59,10 +59,10 @@ UPGRADE = (
     ),
     *mutations(
         "plan/facts/versions.py",
-        ("without a quorum the way back is open", "return None if _goes_back(state) else f", "return f"),
+        ("without a quorum the way back is open", "return None if _is_rollback(state) else f", "return f"),
         (
             "without a quorum no other version is accepted",
-            "return None if _goes_back(state) else f",
+            "return None if _is_rollback(state) else f",
             "return None if state else f",
         ),
         (
@@ -187,7 +187,7 @@ DOWNGRADE = (
         ),
         (
             "a version that no member runs yet is dropped for a third one",
-            "    if _is_unbegun(state, listed, accepted):\n",
+            "    if _is_superseded(state, listed, accepted):\n",
             "    if not accepted:\n",
         ),
         (

@@ -58,8 +58,8 @@ def restored(members: int) -> Callable[[World], None]:
         require(world, known.healthy == set(world.members), f"the healthy members are {sorted(known.healthy)}")
         outcomes.clients_reach_ready_members(world)
         require(world, world.write(b"the end", b""), "L1: the application cannot write")
-        told = [event for event in world.server.told if event["reason"] == "StatusNotSaved"]
-        require(world, bool(told), "no event reports that the status can't be saved")
+        written_events = [event for event in world.server.written_events if event["reason"] == "StatusNotSaved"]
+        require(world, bool(written_events), "no event reports that the status can't be saved")
 
     return end
 

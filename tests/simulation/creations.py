@@ -112,7 +112,7 @@ CORRECTED = (
 
 def _has_leader(world: World) -> bool:
     """Return whether the first members have elected a leader, but the cluster ID is not recorded yet."""
-    return bool(world.etcd.leaders) and not world.formed
+    return bool(world.etcd.leaders) and not world.bootstrapped
 
 
 BOOTSTRAPPED = (
@@ -249,7 +249,7 @@ def _unowned(
         f"an unowned {kind.value.kind} {name}{labelled} is in the way, then deleted",
         outcomes.healthy(3),
         script=(
-            events.create_foreign(kind, name, labels, when=when),
+            events.create_unowned(kind, name, labels, when=when),
             events.delete(kind, events.fixed(name), when=triggers.settled),
         ),
     )
@@ -269,7 +269,7 @@ UNOWNED = (
     Scenario(
         "an unowned Service is in the way",
         outcomes.blocked(BlockReason.NAME_CONFLICT),
-        script=(events.create_foreign(Kind.SERVICE, NAME, {}, when=triggers.at_once),),
+        script=(events.create_unowned(Kind.SERVICE, NAME, {}, when=triggers.at_once),),
         disturbed_after=2,
     ),
 )

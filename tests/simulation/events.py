@@ -81,7 +81,7 @@ def unlabel(number: int, *labels: str, when: Callable[[World], bool]) -> Event:
     return Event(f"the Pod of member {number} loses {len(labels)} labels", when, do)
 
 
-def create_foreign(kind: Kind, name: str, labels: dict[str, str], *, when: Callable[[World], bool]) -> Event:
+def create_unowned(kind: Kind, name: str, labels: dict[str, str], *, when: Callable[[World], bool]) -> Event:
     """A user creates an object of their own."""
     body = {"metadata": {"name": name, "labels": labels}, "spec": {"selector": {"app": "theirs"}}}
     return Event(
@@ -392,7 +392,7 @@ def show_to_operator(*, when: Callable[[World], bool]) -> Event:
 
 
 def stop_serving(*numbers: int, when: Callable[[World], bool]) -> Event:
-    """These members take part, but don't serve clients yet."""
+    """These members are in the quorum, but don't serve clients yet."""
 
     def do(world: World) -> None:
         world.etcd.mute = frozenset(world.record.all_members[number] for number in numbers)
@@ -401,7 +401,7 @@ def stop_serving(*numbers: int, when: Callable[[World], bool]) -> Event:
 
 
 def resume_serving(*, when: Callable[[World], bool]) -> Event:
-    """Every member that takes part serves clients."""
+    """Every member in the quorum serves clients."""
 
     def do(world: World) -> None:
         world.etcd.mute = frozenset()

@@ -115,7 +115,7 @@ def _writes_safely(world: World, call: Call, *, late: bool) -> None:
         case Verb.CREATE, Kind.POD:
             _starts_safely(world, call, late=late)
         case Verb.CREATE, Kind.CLAIM:
-            repeated = world.formed and call.name in world.history.served
+            repeated = world.bootstrapped and call.name in world.history.served
             require(world, late or not repeated, f"I14: an empty claim replaces lost data: {call}")
         case Verb.PATCH, Kind.CLAIM if "spec" in call.body:
             _expands_one_volume(world, call, late=late)
@@ -124,9 +124,9 @@ def _writes_safely(world: World, call: Call, *, late: bool) -> None:
         case Verb.DELETE, Kind.CLAIM:
             _deletes_no_data(world, call)
         case Verb.DELETE, Kind.POD:
-            if world.formed and not late:
+            if world.bootstrapped and not late:
                 _disrupts_nothing(world, call)
-        case Verb.DELETE, _ if world.formed:
+        case Verb.DELETE, _ if world.bootstrapped:
             require(world, call.name not in world.record.all_members, f"I3: deletes what a member needs: {call}")
         case Verb.PATCH, Kind.SECRET:
             _keeps_bootstrap_disabled(world, call)
@@ -192,8 +192,8 @@ def _removes_safely(world: World, known: ActualState, change: Change, member_id:
         return
     recorded = record.removing is not None and record.removing.member == name
     require(world, recorded or name not in known.names, f"I1: was not recorded before: {change}")
-    staying = known.healthy - {name}
-    require(world, len(staying) >= quorum(known.size - 1), f"I1: no quorum is left after: {change}")
+    remaining = known.healthy - {name}
+    require(world, len(remaining) >= quorum(known.size - 1), f"I1: no quorum is left after: {change}")
     if recorded and len(record.voters) <= world.replicas:
         # A member's peers may reach it while neither the operator nor Kubernetes does.
         silent = name not in known.healthy or name in world.unreachable
@@ -300,10 +300,10 @@ def _starts_safely(world: World, call: Call, *, late: bool) -> None:
     restores = RESTORES in call.body["metadata"]["labels"]
     require(world, late or not (restores and world.history.served), f"I16: restores a cluster with clients: {call}")
     arguments = call.body["spec"]["containers"][0]["args"]
-    if not world.formed or "--initial-cluster-state=new" not in arguments:
+    if not world.bootstrapped or "--initial-cluster-state=new" not in arguments:
         return
-    permitted = call.name in may_bootstrap(world, call.name)
-    unsafe = permitted and call.name in world.history.served
+    bootstrap_enabled = call.name in may_bootstrap(world, call.name)
+    unsafe = bootstrap_enabled and call.name in world.history.served
     require(world, late and not unsafe, f"I4: `new` after bootstrap: {call}")
 
 
@@ -329,7 +329,7 @@ def _deletes_no_data(world: World, call: Call) -> None:
     claim, history = world.server.get(call.kind, call.namespace, call.name), world.history
     used = [process for process in world.etcd.processes.values() if process.claim == claim["metadata"]["uid"]]
     known = actual_state(world)
-    if not world.formed:
+    if not world.bootstrapped:
         in_use = [process for process in used if process.pod not in known.without_pod]
         require(world, not in_use, f"I6: deletes a claim in use: {call}")
         return
@@ -384,8 +384,8 @@ def _disrupts_nothing(world: World, call: Call) -> None:
     if "deletionTimestamp" in body["metadata"] or not world.replicas:
         return
     if call.name in known.healthy:
-        staying = known.healthy - {call.name} - _stopping(world)
-        enough = len(staying) >= quorum(known.size) or known.size == 1
+        remaining = known.healthy - {call.name} - _stopping(world)
+        enough = len(remaining) >= quorum(known.size) or known.size == 1
         require(world, (leaves or changed) and enough, f"I3: stops a member that serves: {call}")
         reached = SERVING in body["metadata"]["labels"] and Kind.POD not in world.stale_kinds and known.size > 1
         # If a member doesn't answer the operator, the Pod's readiness says whether clients reach it.
@@ -393,10 +393,12 @@ def _disrupts_nothing(world: World, call: Call) -> None:
         require(world, not reached, f"stops a member that still receives clients: {call}")
         return
     ended = body["status"]["phase"] in {"Failed", "Succeeded"}
-    spare = call.name in known.learners or (call.name not in world.history.served and not known.runs(call.name))
+    dispensable = call.name in known.learners or (call.name not in world.history.served and not known.runs(call.name))
     gone = call.name not in known.names and call.name not in record.all_members
     idle = _does_not_start(world, body)
-    require(world, ended or leaves or spare or gone or idle or changed, f"I3, I7: disrupts a running cluster: {call}")
+    require(
+        world, ended or leaves or dispensable or gone or idle or changed, f"I3, I7: disrupts a running cluster: {call}"
+    )
 
 
 def _stopping(world: World) -> frozenset[str]:
@@ -421,7 +423,7 @@ def _does_not_start(world: World, pod: Json) -> bool:
 def _keeps_bootstrap_disabled(world: World, call: Call) -> None:
     """Check that bootstrap is never enabled again for a member that has run in the cluster."""
     text = call.body.get("data", {}).get(INITIAL_CLUSTER)
-    if text is None or not world.formed:
+    if text is None or not world.bootstrapped:
         return
     before = world.server.copy()
     call.carry_out(before)
@@ -457,7 +459,7 @@ def check_always(world: World) -> History:
     again = (
         Kind.POD not in world.stale_kinds and (_retired(world) - history.cleaned_up) & history.ready_before_bootstrap
     )
-    require(world, world.formed or not again, f"I4: a cluster that has a leader is bootstrapped again: {again}")
+    require(world, world.bootstrapped or not again, f"I4: a cluster that has a leader is bootstrapped again: {again}")
     reached = [pod for pod in world.server.list(Kind.POD) if pod["metadata"]["labels"].get(SERVING) == TRUE]
     for pod in reached:
         name = pod["metadata"]["name"]
@@ -478,7 +480,7 @@ def check_always(world: World) -> History:
 
 def _ready_before_bootstrap(world: World) -> frozenset[str]:
     """Return the first members whose Pod is ready, which takes a leader, before the cluster ID is recorded."""
-    if world.formed or "restore" in world.status:  # members of a restore can be given up until clients connect
+    if world.bootstrapped or "restore" in world.status:  # members of a restore can be given up until clients connect
         return frozenset()
     pods = (world.server.find(Kind.POD, NAMESPACE, name) for name in world.members)
     return frozenset(pod["metadata"]["name"] for pod in pods if pod is not None and is_ready(pod))
@@ -506,7 +508,7 @@ def _one_cluster(world: World) -> None:
     leaders = [leader for leader in world.etcd.leaders if not _is_stranded(world, leader)]
     require(world, len(leaders) <= 1, f"I5: {len(leaders)} clusters have a leader at the same time")
     for leader in leaders:
-        if world.formed:
+        if world.bootstrapped:
             same = f"{leader.data.cluster_id:x}" == world.status["clusterID"]
             require(world, same, "I5: a quorum runs under another cluster ID than the recorded one")
         written = {(put.key, put.value) for put in leader.data.log.puts}

@@ -13,7 +13,7 @@ from etcd_operator.startcheck import check as startcheck
 from tests.simulation import peers
 from tests.simulation.controllers import claim_of, warn
 from tests.simulation.kubernetes import secret_data
-from tests.simulation.pod_status import ContainerFailure, back_off, is_sidecar, just_ended, stages
+from tests.simulation.pod_status import ContainerFailure, back_off, is_sidecar, just_exited, stages
 from tests.simulation.process import Exit, Launch
 from tests.simulation.volumes import Mounted
 
@@ -65,7 +65,7 @@ class Kubelet:
             case _ if pod["metadata"]["uid"] in self.etcd.processes:
                 return sandbox if sandbox.trouble is None else replace(sandbox, trouble=None)
             case stage if stage == ETCD_CONTAINER and sandbox.running and sandbox.trouble is None:
-                return replace(sandbox, trouble=just_ended(self._exit(pod)), running=False)
+                return replace(sandbox, trouble=just_exited(self._exit(pod)), running=False)
             case stage if image_trouble := self._pull(pod, stage):
                 return replace(sandbox, trouble=image_trouble, running=False)
             case stage if stage == START_CHECK_CONTAINER:

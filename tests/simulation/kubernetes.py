@@ -55,7 +55,7 @@ class ApiServer:
     """The objects of a Kubernetes cluster, with its rules about versions, identity, deletion, ownership and quota.
 
     `limits` is the quota: how many objects of a kind may exist. `forbidden` are the kinds that the operator may not
-    read. `told` are the events that it has written. Objects without a namespace are stored under an empty one.
+    read. `written_events` are its events. Objects without a namespace are stored under an empty one.
     `injected` is what a mutating webhook adds to each new Pod: the name of a list in the Pod's spec, and the entry.
     `policy_until` is the end of a policy that rejects the operator's updates of the EtcdCluster's status.
     """
@@ -64,7 +64,7 @@ class ApiServer:
     objects: dict[Key, Json] = field(default_factory=dict)
     limits: dict[Kind, int] = field(default_factory=dict)
     forbidden: frozenset[Kind] = frozenset()
-    told: tuple[Json, ...] = ()
+    written_events: tuple[Json, ...] = ()
     injected: tuple[tuple[str, Json], ...] = ()
     policy_until: datetime | None = None
     _creations: dict[Key, int] = field(default_factory=dict)
@@ -105,7 +105,7 @@ class ApiServer:
     def create(self, kind: Kind, namespace: str, body: Json) -> Json:
         """Store a new object. Raises AlreadyExists, and Refused if it exceeds the quota."""
         if kind is Kind.EVENT:
-            self.told = (*self.told, body)
+            self.written_events = (*self.written_events, body)
             return body
         name = body["metadata"]["name"]
         key = (kind, namespace, name)

@@ -164,7 +164,7 @@ PAUSED = Scenario(
     disturbed_after=2,
 )
 
-QUORUM_LOST = (
+NO_QUORUM = (
     _healed("two nodes are off", *_nodes_off(0, 1), end=_waits_for_quorum),
     _healed(
         "two nodes are off and come back",
@@ -533,7 +533,7 @@ ALL = (
     APART,
     REBOOT,
     NODE_NOT_REPORTING,
-    *QUORUM_LOST,
+    *NO_QUORUM,
     *WHILE_DOWN,
     CORDONED,
     FORBIDDEN,

@@ -186,7 +186,7 @@ def best_possible(world: World) -> None:
         healthy(world.replicas, kept=None, version_rejected=_is_version_rejected(world))(world)
     elif world.history.served:
         nothing_resumes(world)
-    elif known.started or world.formed:
+    elif known.started or world.bootstrapped:
         _lost_before_first_write(world)
     else:
         healthy(world.replicas)(world)
@@ -347,9 +347,9 @@ def _in_order(world: World, *, members: int, plan: str, kept: int | None = 0) ->
         stray = sorted(_members_of(world, kind) - set(world.members))
         require(world, not stray, f"stray objects of kind {kind.value.kind}: {stray}")
     claims = _members_of(world, Kind.CLAIM) - set(world.members)
-    expelled = world.history.removed_by_user
-    right = claims <= expelled if kept is None else len(claims) == kept
-    require(world, right, f"the claims of {sorted(claims)} are kept, expected {kept or sorted(expelled)}")
+    removed = world.history.removed_by_user
+    right = claims <= removed if kept is None else len(claims) == kept
+    require(world, right, f"the claims of {sorted(claims)} are kept, expected {kept or sorted(removed)}")
     budget = world.server.get(Kind.BUDGET, NAMESPACE, NAME)["spec"]
     limits = (budget["minAvailable"], budget.get("maxUnavailable"))
     require(world, limits == (quorum(members), None), f"the budget has the limits {limits} for {members} members")

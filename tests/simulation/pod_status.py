@@ -58,7 +58,7 @@ def back_off(container: str, pod: Json, *, code: int, reason: str, message: str)
     return ContainerFailure("CrashLoopBackOff", f"back-off 5m0s restarting failed {where}", ended)
 
 
-def just_ended(end: Exit) -> ContainerFailure:
+def just_exited(end: Exit) -> ContainerFailure:
     """Return the trouble of a container that has exited, before its kubelet restarts it."""
     reason = "Error" if end.code else "Completed"
     return ContainerFailure("", "", {"exitCode": end.code, "reason": reason, "message": end.message})

@@ -56,7 +56,7 @@ def _restored(members: int) -> Callable[[World], None]:
 
 def _first_member_runs(world: World) -> bool:
     """Return whether the restored member's etcd runs, and clients can't connect yet."""
-    return bool(world.etcd.processes) and not world.formed
+    return bool(world.etcd.processes) and not world.bootstrapped
 
 
 def _restoring(world: World) -> bool:

@@ -197,7 +197,7 @@ FAULTS = (
     Fault(
         "a healthy member is stopped although another one is down",
         reconfiguration,
-        "if pod is not None and may_stop(listed.size, staying):",
+        "if pod is not None and may_stop(listed.size, remaining):",
         "if pod is not None:",
         scenario_titled("3 to 1 while a node is permanently off"),
         "I3: stops a member that serves",
@@ -269,15 +269,15 @@ FAULTS = (
     Fault(
         "a node that is off counts as lost immediately",
         loss,
-        "absence.since + state.spec.recovery.replace_after",
-        "absence.since",
+        "outage.since + state.spec.recovery.replace_after",
+        "outage.since",
         scenario_titled("a node is off and comes back in time"),
         "were replaced, expected 0",
     ),
     Fault(
         "a node counts as lost although its member serves",
         loss,
-        "if view is not None and (view.healthy or view.reads_ok) and not _another(state, member):",
+        "if view is not None and (view.healthy or view.reads_ok) and not _wrong_member_data(state, member):",
         "if False:",
         scenario_titled("a node stops reporting to Kubernetes, but its member serves"),
         "members are",
@@ -309,7 +309,7 @@ FAULTS = (
     Fault(
         "a member that does not respond counts as lost",
         loss,
-        "words = _another(state, member)",
+        "words = _wrong_member_data(state, member)",
         'words = "it is silent"',
         scenario_titled("1 of 3 Pods deleted by hand"),
         "were replaced, expected 0",
@@ -325,7 +325,7 @@ FAULTS = (
     Fault(
         "claims are deleted although whenScaled is Retain",
         cleanup,
-        "claims = {} if keep_claim else seen.claims",
+        "claims = {} if retain_volume else seen.claims",
         "claims = seen.claims",
         scenario_titled("3 to 5 to 3 to 5, whenScaled Retain"),
         "I6: deletes a claim that must be kept",
@@ -333,8 +333,8 @@ FAULTS = (
     Fault(
         "claims are deleted that a removed member should keep",
         cleanup,
-        "keep_claim=member in _with_data(state)",
-        "keep_claim=False",
+        "retain_volume=member in _with_data(state)",
+        "retain_volume=False",
         scenario_titled("3 to 5 to 3 to 5, whenScaled Retain"),
         "I6: deletes a claim that must be kept",
     ),

@@ -48,7 +48,7 @@ JOB_SECONDS = 40
 RECONCILE_SECONDS = 0.012
 """Processor time of one reconcile of an EtcdCluster."""
 
-LOOK_AGAIN = 30.0
+REQUEUE_AFTER = 30.0
 WRITES = 9
 """The most that the operator may write for one backup, events included."""
 
@@ -123,7 +123,7 @@ class ScheduleReconciler:
         plan = back_up(ClusterState(seen, START_CHECK, bytes(16)))
         for step in () if plan is None else plan.steps:
             await change_object(self.kube, IDENTITY.namespace, step)
-        return LOOK_AGAIN
+        return REQUEUE_AFTER
 
     async def close(self) -> None:
         """See `SupportsReconcile`."""

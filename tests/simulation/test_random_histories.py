@@ -160,13 +160,13 @@ class AnyHistory(RuleBasedStateMachine):
 
     @rule(number=_NUMBERS)
     def expel(self, *, number: int) -> None:
-        """Somebody who has credentials removes a voter with etcdctl, if etcd lets them."""
-        voters = sorted(actual_state(self.world).voters) if self.world.formed else []
+        """A user with credentials removes a voter with etcdctl, if etcd lets them."""
+        voters = sorted(actual_state(self.world).voters) if self.world.bootstrapped else []
         if not voters:
             return
         name = voters[number % len(voters)]
-        leaver = Remove(actual_state(self.world).members[name].id)
-        self._meet(events.etcdctl(f"somebody removes {name}", lambda _: leaver, when=_NOW))
+        removal = Remove(actual_state(self.world).members[name].id)
+        self._meet(events.etcdctl(f"a user removes {name}", lambda _: removal, when=_NOW))
 
     def teardown(self) -> None:
         """Peace: what can come back does, nothing happens any more, and the end is as good as possible."""

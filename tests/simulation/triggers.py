@@ -54,7 +54,7 @@ def running(count: int) -> Callable[[World], bool]:
 
 def bootstrapped(world: World) -> bool:
     """Return whether the cluster ID is recorded."""
-    return world.formed
+    return world.bootstrapped
 
 
 def receives_traffic(count: int) -> Callable[[World], bool]:
@@ -85,7 +85,7 @@ def has_learner(world: World) -> bool:
 
 def unrecorded(world: World) -> bool:
     """Return whether a member was promoted, but is not recorded as a voter yet."""
-    return world.formed and not actual_state(world).voters <= set(world.members)
+    return world.bootstrapped and not actual_state(world).voters <= set(world.members)
 
 
 def removing(world: World) -> bool:

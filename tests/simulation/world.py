@@ -159,7 +159,7 @@ class World:
         return self.record.voters
 
     @property
-    def formed(self) -> bool:
+    def bootstrapped(self) -> bool:
         """Whether the cluster ID is recorded."""
         return "clusterID" in self.status
 
@@ -363,7 +363,7 @@ class World:
         versions = [body["metadata"]["resourceVersion"] for body in self.server.objects.values()]
         return (
             versions,
-            len(self.server.told),
+            len(self.server.written_events),
             tuple(self.etcd.processes.values()),
             tuple(self.nodes.sandboxes.values()),
             self.history,

@@ -20,15 +20,15 @@ if TYPE_CHECKING:
 
 
 @dataclass
-class HandoverData:
+class FakeLeaseData:
     """The data that the Lease hands over, here a few words. `left_out` is the number of clusters that didn't fit."""
 
     words: str = "nothing"
     left_out: int = 0
 
-    def text(self, *, room: int) -> tuple[str, int]:
+    def text(self, *, max_bytes: int) -> tuple[str, int]:
         """Return the words and `left_out`."""
-        assert room == MAX_BYTES
+        assert max_bytes == MAX_BYTES
         return self.words, self.left_out
 
     def take_over(self, text: str) -> None:
@@ -45,7 +45,7 @@ class Replica:
     kube: FakeKube
     name: str = "one"
     clock: FakeClock = field(default_factory=FakeClock)
-    note: HandoverData = field(default_factory=HandoverData)
+    note: FakeLeaseData = field(default_factory=FakeLeaseData)
 
     def __post_init__(self) -> None:
         """Create the client of the Lease."""
@@ -54,7 +54,7 @@ class Replica:
             namespace="operators",
             name="etcd-operator",
             identity=self.name,
-            handover=self.note,
+            lease_data=self.note,
             clock=self.clock,
         )
 
@@ -92,16 +92,16 @@ def stored(kube: FakeKube) -> Json:
     return spec
 
 
-def handover_data(kube: FakeKube) -> str | None:
+def lease_data(kube: FakeKube) -> str | None:
     """Return the data that the stored Lease hands over."""
     found: Json = kube.objects[Kind.LEASE, "operators", "etcd-operator"]["metadata"].get("annotations", {})
     return found.get(LAST_KNOWN_REVISIONS)
 
 
-def overwrite_handover_data(kube: FakeKube, text: str | None) -> None:
+def overwrite_lease_data(kube: FakeKube, text: str | None) -> None:
     """Change the data that the Lease hands over as another client would. None removes it."""
     lease = kube.objects[Kind.LEASE, "operators", "etcd-operator"]
-    annotations = {"somebody.example/else": "kept"} if text is None else {LAST_KNOWN_REVISIONS: text}
+    annotations = {"other.example/else": "kept"} if text is None else {LAST_KNOWN_REVISIONS: text}
     kube.put(Kind.LEASE, {**lease, "metadata": {**lease["metadata"], "annotations": annotations}})
 
 
@@ -296,26 +296,26 @@ async def test_the_old_leader_does_not_release_the_lease_of_the_new_leader(
     assert stored(kube)["holderIdentity"] == "two"
 
 
-async def test_each_renewal_saves_the_handover_data_without_an_additional_request(kube: FakeKube, one: Replica) -> None:
+async def test_each_renewal_saves_the_lease_data_without_an_additional_request(kube: FakeKube, one: Replica) -> None:
     await one.try_lease()
     kube.calls.clear()
     for words in ("shop at 7", "shop at 9"):
         one.note.words = words
         await one.try_lease()
-        assert handover_data(kube) == words
+        assert lease_data(kube) == words
     assert kube.calls == 2 * [("get", "Lease", "etcd-operator"), ("patch", "Lease", "etcd-operator")]
 
 
-async def test_a_new_leader_reads_the_handover_data_before_it_leads(kube: FakeKube, one: Replica, two: Replica) -> None:
+async def test_a_new_leader_reads_the_lease_data_before_it_leads(kube: FakeKube, one: Replica, two: Replica) -> None:
     one.note.words = "shop at 7"
     for _ in range(2):
         await one.try_lease()
     assert await take_over(kube, two)
-    assert two.note.words == handover_data(kube) == "shop at 7"
+    assert two.note.words == lease_data(kube) == "shop at 7"
     assert kube.calls == [("get", "Lease", "etcd-operator"), ("patch", "Lease", "etcd-operator")]
 
 
-async def test_the_handover_data_is_read_even_if_the_takeover_gets_no_response(
+async def test_the_lease_data_is_read_even_if_the_takeover_gets_no_response(
     kube: FakeKube, one: Replica, two: Replica
 ) -> None:
     one.note.words = "shop at 7"
@@ -326,46 +326,42 @@ async def test_the_handover_data_is_read_even_if_the_takeover_gets_no_response(
     assert two.note.words == "shop at 7"
 
 
-async def test_the_handover_data_is_not_read_while_another_replica_leads(
+async def test_the_lease_data_is_not_read_while_another_replica_leads(
     kube: FakeKube, one: Replica, two: Replica
 ) -> None:
     await one.try_lease()
-    overwrite_handover_data(kube, "shop at 7")
+    overwrite_lease_data(kube, "shop at 7")
     await two.try_lease()
     assert two.note.words == "nothing"
 
 
-async def test_releasing_the_lease_saves_the_latest_handover_data(kube: FakeKube, one: Replica) -> None:
+async def test_releasing_the_lease_saves_the_latest_lease_data(kube: FakeKube, one: Replica) -> None:
     await one.try_lease()
     one.note.words = "shop at 9"
     await one.lease.release()
-    assert handover_data(kube) == "shop at 9"
+    assert lease_data(kube) == "shop at 9"
 
 
-async def test_invalid_handover_data_is_ignored_logged_and_overwritten(
-    kube: FakeKube, one: Replica, two: Replica
-) -> None:
+async def test_invalid_lease_data_is_ignored_logged_and_overwritten(kube: FakeKube, one: Replica, two: Replica) -> None:
     await one.try_lease()
-    overwrite_handover_data(kube, "")
+    overwrite_lease_data(kube, "")
     with capture_logs() as logs:
         assert await take_over(kube, two)
-    assert two.note.words == handover_data(kube) == "nothing"
+    assert two.note.words == lease_data(kube) == "nothing"
     entry = {"event": "an annotation of the Lease is ignored", "annotation": LAST_KNOWN_REVISIONS, "why": "not a word"}
     assert entry.items() <= logs[-1].items()
 
 
-async def test_a_replica_can_take_over_a_lease_without_handover_data(
-    kube: FakeKube, one: Replica, two: Replica
-) -> None:
+async def test_a_replica_can_take_over_a_lease_without_lease_data(kube: FakeKube, one: Replica, two: Replica) -> None:
     await one.try_lease()
-    overwrite_handover_data(kube, None)
+    overwrite_lease_data(kube, None)
     with capture_logs() as logs:
         assert await take_over(kube, two)
     assert [line["event"] for line in logs] == ["taking the Lease over"]
-    assert handover_data(kube) == "nothing"
+    assert lease_data(kube) == "nothing"
 
 
-async def test_the_lease_is_renewed_without_handover_data_if_the_api_server_rejects_it(
+async def test_the_lease_is_renewed_without_lease_data_if_the_api_server_rejects_it(
     kube: FakeKube, one: Replica
 ) -> None:
     await one.try_lease()
@@ -379,10 +375,10 @@ async def test_the_lease_is_renewed_without_handover_data_if_the_api_server_reje
     one.clock.advance(4)
     assert await one.try_lease()
     assert one.lease.remaining() == DURATION
-    assert handover_data(kube) is None
+    assert lease_data(kube) is None
 
 
-async def test_handover_data_that_does_not_fit_is_logged_once(one: Replica) -> None:
+async def test_lease_data_that_does_not_fit_is_logged_once(one: Replica) -> None:
     with capture_logs() as logs:
         for one.note.left_out in (0, 0, 3, 4, 3, 0):
             await one.try_lease()
@@ -403,7 +399,7 @@ def test_the_lease_is_renewed_at_regular_intervals() -> None:
             namespace="operators",
             name="etcd-operator",
             identity="one",
-            handover=HandoverData(),
+            lease_data=FakeLeaseData(),
             clock=lambda: 1e6 + now(),
         )
         async with aclosing(lease.hold()) as tries:

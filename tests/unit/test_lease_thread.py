@@ -49,7 +49,7 @@ class Harness:
             namespace="operators",
             name="etcd-operator",
             identity="one",
-            handover=HighestRevisions(),
+            lease_data=HighestRevisions(),
             clock=self.clock,
         )
 

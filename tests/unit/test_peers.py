@@ -64,7 +64,7 @@ class Peer:
     """The answers of one member. Tests can change them at any time."""
 
     members: list[dict[str, Any]] | str = field(default_factory=list)
-    quorate: bool = True
+    has_quorum: bool = True
     cluster: str = f"{CLUSTER:x}"
     status: int = 200
     learns: list[dict[str, Any]] | None = None  # the member list after a quorum has updated it
@@ -77,7 +77,7 @@ class Peer:
         if path == "/downgrade/enabled":
             if self.learns is not None:
                 self.members = self.learns
-            return (self.status, "false") if self.quorate else (500, "failed linearized read")
+            return (self.status, "false") if self.has_quorum else (500, "failed linearized read")
         assert path == "/members"
         self.asked += 1
         return self.status, self.members if isinstance(self.members, str) else json.dumps(self.members)
@@ -205,12 +205,12 @@ def test_a_joining_member_waits_until_etcd_lists_it() -> None:
 
 @pytest.mark.parametrize("wait", [True, False], ids=["joining member", "first member"])
 def test_the_answer_of_a_peer_counts_only_after_a_quorum_has_confirmed_it(*, wait: bool) -> None:
-    with listening(Peer([OTHER, NOT_STARTED], quorate=False)) as peer:
+    with listening(Peer([OTHER, NOT_STARTED], has_quorum=False)) as peer:
         member = StartCheck(peer.url, wait=wait)
         assert member.words == "listed as not started; waiting for a quorum to confirm it"
         eventually(lambda: peer.asked > 2, "the peer was asked again")
         assert not member.open
-        peer.quorate = True
+        peer.has_quorum = True
         assert member.result is False
 
 

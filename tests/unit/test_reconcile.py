@@ -613,7 +613,7 @@ async def test_a_new_process_reports_the_highest_revision_that_the_last_one_obse
     await stand.reconcile(2)
     assert stand.kube.writes == []
 
-    left, _ = stand.ever.text(room=1000)
+    left, _ = stand.ever.text(max_bytes=1000)
     stand.etcd.lists.clear()
     for name in lost:
         del stand.etcd.statuses[name]

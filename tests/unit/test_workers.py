@@ -254,7 +254,7 @@ def test_a_cluster_that_is_recreated_with_the_same_name_is_reconciled_at_once() 
     run(scenario())
 
 
-FAILURES = [Unreachable("no answer"), ServerFailed("etcd is away", code=500), Conflict("overtaken")]
+FAILURES = [Unreachable("no answer"), ServerFailed("etcd is away", code=500), Conflict("modified")]
 
 
 @pytest.mark.parametrize("failure", FAILURES, ids=lambda failure: type(failure).__name__)

@@ -48,7 +48,7 @@ class NodeOutage:
 def loss(state: ClusterState, member: str) -> Loss | None:
     """Return why `member` is lost; None if it responds or may come back."""
     view = state.observed.etcd.views.get(member)
-    if view is not None and (view.healthy or view.reads_ok) and not _another(state, member):
+    if view is not None and (view.healthy or view.reads_ok) and not _wrong_member_data(state, member):
         return None
     return _data_lost(state, member) or _node_lost(state, member)
 
@@ -71,7 +71,7 @@ def _data_lost(state: ClusterState, member: str) -> Loss | None:
     elif pod is not None and pod.problem is not None and pod.problem.cause in _DATA:
         words = pod.problem.message
     else:
-        words = _another(state, member)
+        words = _wrong_member_data(state, member)
     return Loss(RemovalCause.DATA_LOST, words, seen.at) if words else None
 
 
@@ -81,7 +81,7 @@ def _is_corrupted_before_joining(state: ClusterState, pod: Pod | None) -> bool:
     return state.record.bootstrapped and damaged
 
 
-def _another(state: ClusterState, member: str) -> str:
+def _wrong_member_data(state: ClusterState, member: str) -> str:
     """Return the message if the member's process reports another member's ID: its volume has that member's data."""
     view, listed = state.observed.etcd.views.get(member), state.etcd_member(member)
     if view is None or listed is None or isinstance(view.status, Unknown) or view.status.member_id == listed.id:
@@ -90,10 +90,10 @@ def _another(state: ClusterState, member: str) -> str:
 
 
 def _node_lost(state: ClusterState, member: str) -> Loss | None:
-    absence = node_outage(state, member)
-    if absence is None:
+    outage = node_outage(state, member)
+    if outage is None:
         return None
-    return Loss(RemovalCause.NODE_LOST, absence.message, absence.since + state.spec.recovery.replace_after)
+    return Loss(RemovalCause.NODE_LOST, outage.message, outage.since + state.spec.recovery.replace_after)
 
 
 def node_outage(state: ClusterState, member: str) -> NodeOutage | None:

@@ -71,14 +71,14 @@ def leadership_target(state: ClusterState, listed: Membership) -> str | None:
         and (leaving is None or name != leaving.member)
     ]
 
-    def worth(name: str) -> tuple[bool, bool, int]:
+    def preference(name: str) -> tuple[bool, bool, int]:
         return (
             not on_cordoned_node(state, name),
             volume_replacement_reason(state, name) is None,
             listed.applied(name),
         )
 
-    return max(able, key=worth, default=None)
+    return max(able, key=preference, default=None)
 
 
 def on_cordoned_node(state: ClusterState, member: str) -> bool:

@@ -98,7 +98,7 @@ def starts_empty(state: ClusterState) -> bool:
 def is_current(state: ClusterState, pod: RestorePod) -> bool:
     """Return whether the Pod does what the spec and the record ask for now."""
     body = wanted_pod(state)
-    return body is not None and pod.made_from in body["metadata"]["annotations"].values()
+    return body is not None and pod.spec_hash in body["metadata"]["annotations"].values()
 
 
 def restore_blockers(state: ClusterState) -> Iterator[Blocker]:
@@ -123,13 +123,13 @@ def restore_blockers(state: ClusterState) -> Iterator[Blocker]:
     if pod.ended is not None and not pod.succeeded:
         if not starts_empty(state):
             reason = _REASONS.get(pod.error_reason, BlockReason.RESTORE_FAILED)
-            way_out = _way_out(settings, pod) if record.restore is None else _copy(state)
+            way_out = _remedy(settings, pod) if record.restore is None else _copy(state)
             yield Blocker(action, reason, f"{pod.error}{way_out}")
-    elif pod.succeeded and (why := _objection(state, settings, pod)):
+    elif pod.succeeded and (why := _result_problem(state, settings, pod)):
         yield Blocker(action, *why)
 
 
-def _way_out(settings: RestoreSettings, pod: RestorePod) -> str:
+def _remedy(settings: RestoreSettings, pod: RestorePod) -> str:
     if pod.error_reason != NOT_FOUND:
         return ""
     return (
@@ -143,7 +143,7 @@ def _copy(state: ClusterState) -> str:
     return "" if name is None else f"; the volume of {name} has its data, too"
 
 
-def _objection(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> tuple[BlockReason, str] | None:
+def _result_problem(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> tuple[BlockReason, str] | None:
     """Return why what the Pod has found or restored can't be used."""
     recorded, found = state.record.restore, pod.reports.get(FIND, {})
     if recorded is not None:
@@ -164,9 +164,11 @@ def backup_problem(state: ClusterState, settings: RestoreSettings, found: Json) 
         return BlockReason.BACKUP_REJECTED, words
     if problem := _version_problem(state, manifest["etcd"]["version"]):
         return BlockReason.BACKUP_REJECTED, f"{path} {problem}"
-    size, room = manifest["snapshot"]["sizeBytes"], volume(state.spec)
-    if size * 10 > room * 9:
-        words = f"{path} needs {rounded(size)}, but volumes have {rounded(room)}: set storage.size to twice the backup"
+    size, capacity = manifest["snapshot"]["sizeBytes"], volume(state.spec)
+    if size * 10 > capacity * 9:
+        words = (
+            f"{path} needs {rounded(size)}, but volumes have {rounded(capacity)}: set storage.size to twice the backup"
+        )
         return BlockReason.BACKUP_REJECTED, words
     return None
 

@@ -23,7 +23,7 @@ def version_blocker(state: ClusterState, listed: Membership | None) -> str | Non
                 None, (record.previous_version, f"another release of etcd {minor_version(record.target_version or '')}")
             )
         )
-        return None if _goes_back(state) else f"there is no quorum: until there is one, only {back} can be requested"
+        return None if _is_rollback(state) else f"there is no quorum: until there is one, only {back} can be requested"
     unheard = sorted(name for name in listed.entries if name not in listed.statuses)
     running = [running_version(status.version) for status in listed.statuses.values()]
     if not running:
@@ -43,7 +43,7 @@ def unsafe_version_reason(state: ClusterState) -> str | None:
     return None if asked.allow_unsafe_version else known_issue(parse_version(asked.version))
 
 
-def _goes_back(state: ClusterState) -> bool:
+def _is_rollback(state: ClusterState) -> bool:
     """Return whether the requested version is the previous one, or another release of the current minor version."""
     record, asked = state.record, state.observed.cluster.spec.version
     same = (

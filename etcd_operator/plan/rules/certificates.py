@@ -51,9 +51,9 @@ def _wanted(state: ClusterState) -> Iterator[SecretContent]:
     labels, client_ca = cluster_labels(identity), identity.client_ca_secret
     bundles = {} if tls.client is ClientTLS.OFF else {keys.CA_BUNDLE: client_ca}
     if bundles:
-        leaves = _client_leaf(tls.client, OPERATOR_USER, client_ca)
+        leaves = _client_certificate(tls.client, OPERATOR_USER, client_ca)
         yield SecretContent(identity.operator_secret, labels, leaves, bundles, {})
-    leaves = _client_leaf(tls.client, identity.client_secret, client_ca)
+    leaves = _client_certificate(tls.client, identity.client_secret, client_ca)
     yield SecretContent(
         identity.client_secret, labels, leaves, bundles, {keys.ENDPOINTS: cluster_endpoint(identity, tls)}
     )
@@ -74,7 +74,7 @@ def _may_know(state: ClusterState, member: str) -> bool:
     return not isinstance(state.observed.etcd.members, Unknown)
 
 
-def _client_leaf(mode: ClientTLS, common_name: str, ca: str) -> tuple[Certificate, ...]:
+def _client_certificate(mode: ClientTLS, common_name: str, ca: str) -> tuple[Certificate, ...]:
     return (Certificate("tls", Profile.CLIENT, common_name, (), ca),) if mode is ClientTLS.MUTUAL else ()
 
 

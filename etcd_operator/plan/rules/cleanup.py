@@ -28,9 +28,12 @@ def clean_up(state: ClusterState) -> Plan | None:
     """
     record = state.record
     steps = [
-        step for leaving in record.pending_cleanup if _is_out(state, leaving.member) for step in _taking(state, leaving)
+        step
+        for leaving in record.pending_cleanup
+        if _removed_from_etcd(state, leaving.member)
+        for step in _deletions_of_removed(state, leaving)
     ]
-    steps += [step for member in _unnamed(state) for step in _taking_unnamed(state, member)]
+    steps += [step for member in _unnamed(state) for step in _deletions_of_unnamed(state, member)]
     if steps:
         return Plan(Action.CLEAN_UP, f"deleting the objects of removed members: {_names(steps)}", record, tuple(steps))
     remaining = tuple(leaving for leaving in record.pending_cleanup if _remains(state, leaving))
@@ -48,7 +51,7 @@ def _names(steps: list[Step]) -> str:
     return ", ".join(sorted({step.name for step in steps if isinstance(step, Delete)}))
 
 
-def _is_out(state: ClusterState, member: str) -> bool:
+def _removed_from_etcd(state: ClusterState, member: str) -> bool:
     """Return whether etcd is known not to list the member. Before bootstrap there is no list."""
     if not state.record.bootstrapped:
         return True
@@ -71,7 +74,7 @@ def _unnamed(state: ClusterState) -> list[str]:
     named = {*record.all_members, *(leaving.member for leaving in record.pending_cleanup)}
     listed = state.membership
     kept = set[str]() if listed is not None and not listed.unmanaged else _with_data(state)
-    return [name for name in sorted(labelled - kept - named) if _is_out(state, name)]
+    return [name for name in sorted(labelled - kept - named) if _removed_from_etcd(state, name)]
 
 
 def _with_data(state: ClusterState) -> set[str]:
@@ -87,23 +90,23 @@ def _remains(state: ClusterState, leaving: PendingCleanup) -> bool:
     return claimed or listed or any(member in objects for objects in (seen.pods, seen.services, seen.secrets))
 
 
-def _taking(state: ClusterState, leaving: PendingCleanup) -> Iterator[Step]:
+def _deletions_of_removed(state: ClusterState, leaving: PendingCleanup) -> Iterator[Step]:
     keep = leaving.retain_volume or leaving.member in state.record.copies
-    return _deletions(state, leaving.member, f"{leaving.member} has left", keep_claim=keep)
+    return _deletions(state, leaving.member, f"{leaving.member} has left", retain_volume=keep)
 
 
-def _taking_unnamed(state: ClusterState, member: str) -> Iterator[Step]:
-    return _deletions(state, member, f"no record names {member}", keep_claim=member in _with_data(state))
+def _deletions_of_unnamed(state: ClusterState, member: str) -> Iterator[Step]:
+    return _deletions(state, member, f"no record names {member}", retain_volume=member in _with_data(state))
 
 
-def _deletions(state: ClusterState, member: str, why: str, *, keep_claim: bool) -> Iterator[Step]:
+def _deletions(state: ClusterState, member: str, why: str, *, retain_volume: bool) -> Iterator[Step]:
     seen = state.observed
     if pod := seen.pods.get(member):
         away = _node_is_away(state, pod)
         if not pod.meta.deleting or (away and not pod.meta.ending):
             yield Delete(Kind.POD, pod.meta, why, grace=0 if away else None)
         return
-    claims = {} if keep_claim else seen.claims
+    claims = {} if retain_volume else seen.claims
     for kind, objects in ((Kind.CLAIM, claims), (Kind.SERVICE, seen.services), (Kind.SECRET, seen.secrets)):
         found = objects.get(member)
         if found is not None and not found.meta.deleting:

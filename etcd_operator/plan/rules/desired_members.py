@@ -94,7 +94,7 @@ def _removal(state: ClusterState, listed: Membership) -> Removal | None:
         return record.removing
     if len(record.voters) > spec.replicas:
         leaving = removal_candidate(state, listed)
-        if leaving is None or not can_remove(listed, leaving) or _has_just_come(state, listed, leaving):
+        if leaving is None or not can_remove(listed, leaving) or _is_new_replacement(state, listed, leaving):
             return None
         too_many = f"spec.replicas is {spec.replicas}, and there are {len(record.voters)} members"
         why = volume_replacement_reason(state, leaving) or too_many
@@ -113,12 +113,14 @@ def _lost_member(state: ClusterState, listed: Membership) -> Removal | None:
     return None
 
 
-def _has_just_come(state: ClusterState, listed: Membership, member: str) -> bool:
+def _is_new_replacement(state: ClusterState, listed: Membership, member: str) -> bool:
     """Return whether `member` replaces one with an outdated volume, and has been a voter for seconds only."""
     pod = state.observed.pods.get(member)
-    gets_on = pod is not None and pod.problem is None and loss(state, member) is None
+    progressing = pod is not None and pod.problem is None and loss(state, member) is None
     others = any(volume_replacement_reason(state, name) for name in state.record.voters)
-    return member not in listed.in_quorum and gets_on and others and volume_replacement_reason(state, member) is None
+    return (
+        member not in listed.in_quorum and progressing and others and volume_replacement_reason(state, member) is None
+    )
 
 
 def _down_with_wrong_volume(state: ClusterState, listed: Membership, member: str) -> str | None:
@@ -164,10 +166,10 @@ def _with_joining(state: ClusterState, listed: Membership, record: MembershipRec
     def by_progress(name: str) -> tuple[bool, bool]:
         return name not in listed.learners, not _is_ready_to_join(state, name)
 
-    staying = len(record.voters) - (1 if record.removing is not None else 0)
-    missing = max(state.spec.replicas + _surge(state, record) - staying, 0)
-    hopeful = [name for name in record.joining if not _should_give_up(state, listed, record, name)]
-    wanted = sorted(hopeful, key=by_progress)[:missing]
+    remaining = len(record.voters) - (1 if record.removing is not None else 0)
+    missing = max(state.spec.replicas + _surge(state, record) - remaining, 0)
+    viable = [name for name in record.joining if not _should_give_up(state, listed, record, name)]
+    wanted = sorted(viable, key=by_progress)[:missing]
     kept = tuple(name for name in record.joining if name in wanted)
     given_up = tuple(PendingCleanup(name, retain_volume=False) for name in record.joining if name not in wanted)
     fresh = state.fresh_names(missing - len(kept))
@@ -178,8 +180,8 @@ def _surge(state: ClusterState, record: MembershipRecord) -> int:
     leaving = record.removing
     if leaving is not None and leaving.cause is not RemovalCause.SCALE_DOWN:
         return 0
-    staying = (name for name in record.voters if leaving is None or name != leaving.member)
-    return 1 if any(volume_replacement_reason(state, name) for name in staying) else 0
+    remaining = (name for name in record.voters if leaving is None or name != leaving.member)
+    return 1 if any(volume_replacement_reason(state, name) for name in remaining) else 0
 
 
 def _should_give_up(state: ClusterState, listed: Membership, record: MembershipRecord, joining: str) -> bool:
@@ -221,13 +223,13 @@ def _difference(before: MembershipRecord, after: MembershipRecord) -> str:
     """Describe the change of the record."""
     words: list[str] = []
     if after.removing != before.removing:
-        words.append(_removal_words(before, after))
+        words.append(_removal_message(before, after))
     words += _named("will join", set(after.joining) - set(before.joining))
     words += _named("will not join", set(before.joining) - set(after.joining))
     return "; ".join(words)
 
 
-def _removal_words(before: MembershipRecord, after: MembershipRecord) -> str:
+def _removal_message(before: MembershipRecord, after: MembershipRecord) -> str:
     if after.removing is not None:
         return f"{after.removing.member} will be removed: {after.removing.message}"
     return f"{before.removing.member} will not be removed" if before.removing is not None else ""

@@ -111,7 +111,7 @@ def stay_hibernated(state: ClusterState) -> Plan:
     names = sorted(state.observed.pods)
     if not names:
         return Plan(Action.HIBERNATED, "replicas is 0: no member runs, and every volume is kept", state.record)
-    away = {name: absence.message for name in names if (absence := node_outage(state, name))}
+    away = {name: outage.message for name in names if (outage := node_outage(state, name))}
     blocked = tuple(
         Blocker(f"stop {name}", BlockReason.NODE, f"its Pod can't end: {words}") for name, words in away.items()
     )

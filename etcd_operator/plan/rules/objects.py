@@ -73,7 +73,7 @@ def expand_volumes(state: ClusterState) -> Plan | None:
             words = f"waiting for the volume of {name} to have {quantity(claim.size)}"
             return wait(state, _EXPAND, ": ".join(filter(None, (words, claim.expansion_message))))
     for name, claim in claims.items():
-        if _is_to_grow(state, claim) and volume_mismatch(state, name) is None and not claim.meta.deleting:
+        if _needs_resize(state, claim) and volume_mismatch(state, name) is None and not claim.meta.deleting:
             size = state.spec.storage.size
             why = f"resizing the volume of {name} from {quantity(claim.size)} to {size}"
             patch = {"spec": {"resources": {"requests": {"storage": size}}}}
@@ -157,7 +157,7 @@ def _redirected(present: Json, wanted: Json) -> Json:
     """Return the merge patch after which a Service selects the right Pods and ports."""
     patch: Json = {}
     if present.get("selector", {}) != wanted["selector"]:
-        patch["selector"] = _instead(present.get("selector", {}), wanted["selector"])
+        patch["selector"] = _merge_patch(present.get("selector", {}), wanted["selector"])
     if not all(any(port.items() <= found.items() for found in present.get("ports", ())) for port in wanted["ports"]):
         patch["ports"] = _with_ports(present.get("ports", ()), wanted["ports"])
     unready = wanted.get("publishNotReadyAddresses", False)
@@ -188,17 +188,17 @@ def _wrong_budget(state: ClusterState) -> Iterator[Step]:
         reasons.append(f"the quorum of {voters} is {quorum(voters)}")
     selector = budget_selector(identity)
     if budget.selector != selector:
-        patch["selector"] = _instead(budget.selector, selector)
+        patch["selector"] = _merge_patch(budget.selector, selector)
         reasons.append("it selected other Pods")
     if patch:
         yield Patch(Kind.BUDGET, budget.meta, {"spec": patch}, ", ".join(reasons))
 
 
-def _instead(present: Json, wanted: Json) -> Json:
+def _merge_patch(present: Json, wanted: Json) -> Json:
     """Return the merge patch after which an object has exactly what is wanted."""
     patch: Json = dict.fromkeys(present.keys() - wanted.keys())
     for key, value in wanted.items():
-        patch[key] = _instead(present.get(key) or {}, value) if isinstance(value, dict) else value
+        patch[key] = _merge_patch(present.get(key) or {}, value) if isinstance(value, dict) else value
     return patch
 
 
@@ -215,7 +215,7 @@ def _voters(state: ClusterState) -> int | None:
 _EXPAND = Action.EXPAND_VOLUMES
 
 
-def _is_to_grow(state: ClusterState, claim: Claim) -> bool:
+def _needs_resize(state: ClusterState, claim: Claim) -> bool:
     """Return whether to ask Kubernetes for another size. A size that no volume has reached can be reduced."""
     asked = whole_number(state.spec.storage.size)
     too_much = claim.expanding and claim.size > asked > (claim.capacity or 0)

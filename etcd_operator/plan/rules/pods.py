@@ -78,8 +78,8 @@ def ensure_pods(state: ClusterState) -> Plan | None:
     """
     record = state.record
     members = record.joining if record.restoring else record.all_members
-    staying = (member for member in members if not _stays_away(state, member))
-    steps = tuple(step for member in staying for step in _steps(state, member))
+    eligible = (member for member in members if not _gets_no_pod(state, member))
+    steps = tuple(step for member in eligible for step in _steps(state, member))
     if steps:
         return Plan(Action.CREATE_PODS, "; ".join(step.why for step in steps), record, steps)
     if record.bootstrapped or record.restoring:
@@ -100,7 +100,7 @@ def wait_for_members(state: ClusterState) -> Plan | None:
     return replace(plan, requeue_after=REQUEUE_SOON) if soon else plan
 
 
-def _stays_away(state: ClusterState, member: str) -> bool:
+def _gets_no_pod(state: ClusterState, member: str) -> bool:
     """Return whether the member gets no new Pod, because it is being removed, or another process may use its volume.
 
     A member with its data gets a Pod even without a quorum, since it may complete one. But a volume that any node can
@@ -130,7 +130,7 @@ def _running(state: ClusterState, member: str) -> bool:
 def _steps(state: ClusterState, member: str) -> Iterator[Step]:
     seen, identity = state.observed, state.identity
     pod, claim = seen.pods.get(member), seen.claims.get(member)
-    if why := _takes_place(state, member):
+    if why := _make_room_reason(state, member):
         # Its volume is empty, and may be bound to that node. Only the Pod shows that, so the claim is deleted first.
         unused = not state.record.accepts_clients and claim is not None and not claim.meta.deleting
         if pod is not None and claim is not None and unused:
@@ -193,7 +193,7 @@ def _needs_volume_check(state: ClusterState, pod: Pod) -> str | None:
     return f"etcd of {pod.member} didn't start: the next Pod checks the volume"
 
 
-def _takes_place(state: ClusterState, member: str) -> str | None:
+def _make_room_reason(state: ClusterState, member: str) -> str | None:
     """Return why a joining member must make room: it may have the place of a voter, for which it is waiting."""
     record, seen = state.record, state.observed
     if state.membership is not None or member not in record.joining or bootstrap_disabled(state, member):

@@ -25,16 +25,16 @@ def check_preconditions(state: ClusterState) -> Plan | None:
         )
     if state.spec.paused:
         message = "spec.paused is true: the operator changes nothing"
-        return _refusal(state, Action.PAUSED, Blocker("reconcile", BlockReason.PAUSED, message))
+        return _blocked_plan(state, Action.PAUSED, Blocker("reconcile", BlockReason.PAUSED, message))
     asked, record = cluster.spec.version, state.record
     if not record.bootstrapped and record.target_version != asked and (why := unsafe_version_reason(state)):
-        return _refusal(state, Action.BLOCKED, Blocker(f"run etcd {asked}", BlockReason.VERSION_REJECTED, why))
+        return _blocked_plan(state, Action.BLOCKED, Blocker(f"run etcd {asked}", BlockReason.VERSION_REJECTED, why))
     in_the_way = [unowned for unowned in state.observed.unowned if (unowned.kind, unowned.name) in _own(state)]
     if in_the_way:
-        blocked = (_in_the_way(state, unowned) for unowned in in_the_way)
-        return _refusal(state, Action.BLOCKED, *blocked)
+        blocked = (_conflict(state, unowned) for unowned in in_the_way)
+        return _blocked_plan(state, Action.BLOCKED, *blocked)
     blocker = _record_lost(state) or _earlier_volumes(state)
-    return None if blocker is None else _refusal(state, Action.BLOCKED, blocker)
+    return None if blocker is None else _blocked_plan(state, Action.BLOCKED, blocker)
 
 
 def _earlier_volumes(state: ClusterState) -> Blocker | None:
@@ -75,7 +75,7 @@ def _record_lost(state: ClusterState) -> Blocker | None:
     return None
 
 
-def _refusal(state: ClusterState, action: Action, *blocked: Blocker) -> Plan:
+def _blocked_plan(state: ClusterState, action: Action, *blocked: Blocker) -> Plan:
     return Plan(action, blocked[0].message, state.record, blocked=blocked)
 
 
@@ -99,7 +99,7 @@ def _own(state: ClusterState) -> frozenset[tuple[str, str]]:
     return frozenset((kind.value.kind, name) for kind, of_kind in names.items() for name in of_kind)
 
 
-def _in_the_way(state: ClusterState, unowned: UnownedObject) -> Blocker:
+def _conflict(state: ClusterState, unowned: UnownedObject) -> Blocker:
     what = f"{unowned.kind} {unowned.name}"
     if unowned.data_since is not None:
         message = (

@@ -69,7 +69,7 @@ def _learner(state: ClusterState, listed: Membership) -> Plan:
     if name is None:
         first = next(iter(listed.learners))
         reason = f"waiting for learner {first} to catch up with the leader"
-        return wait(state, Action.PROMOTE_LEARNER, reason, soon=_gets_on(state, first))
+        return wait(state, Action.PROMOTE_LEARNER, reason, soon=_is_progressing(state, first))
     budget = state.observed.budgets.get(state.identity.disruption_budget)
     if budget is None or budget.min_available < quorum(listed.size + 1):
         return wait(
@@ -79,7 +79,7 @@ def _learner(state: ClusterState, listed: Membership) -> Plan:
     return act(state, Action.PROMOTE_LEARNER, Promote(name, listed.learners[name].id, why))
 
 
-def _gets_on(state: ClusterState, member: str) -> bool:
+def _is_progressing(state: ClusterState, member: str) -> bool:
     pod = state.observed.pods.get(member)
     return pod is not None and pod.problem is None
 
@@ -105,16 +105,16 @@ def _graceful_removal(state: ClusterState, listed: Membership, removal: Remove) 
         if target is None:
             return wait(state, Action.SCALE_DOWN, f"{name} leads, and no other voter can take over", soon=True)
         return act(state, Action.SCALE_DOWN, transfer_leadership(listed, target, f"{name} is being removed"))
-    pod, staying = state.observed.pods.get(name), len(listed.remaining | {name})
+    pod, remaining = state.observed.pods.get(name), len(listed.remaining | {name})
     if pod is not None and pod.meta.deleting:
         return wait_for_stop(state, Action.SCALE_DOWN, name, f"waiting for {name} to stop")
-    if not may_remove_healthy(listed.size, staying):
+    if not may_remove_healthy(listed.size, remaining):
         return None
     lasting = LONG_TRAFFIC_STOP_DELAY if _changes_again(state) else TRAFFIC_STOP_DELAY
     if pod is not None and (stopping := stop_traffic(state, Action.SCALE_DOWN, pod, lasting=lasting)):
         return stopping
     step: Step = removal
-    if pod is not None and may_stop(listed.size, staying):
+    if pod is not None and may_stop(listed.size, remaining):
         step = Delete(Kind.POD, pod.meta, removal.why)
     return act(state, Action.SCALE_DOWN, step)
 

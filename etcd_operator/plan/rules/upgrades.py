@@ -64,7 +64,7 @@ def set_version(state: ClusterState) -> Plan | None:
     accepted = replace(
         record, target_version=asked, previous_version=former, oldest_log_version=oldest_log, force_snapshots=False
     )
-    return save(Action.SET_VERSION, _words(record.target_version, asked), accepted)
+    return save(Action.SET_VERSION, _message(record.target_version, asked), accepted)
 
 
 def _corrected(state: ClusterState, listed: Membership | None) -> Plan | None:
@@ -111,7 +111,7 @@ def _given_up(state: ClusterState, listed: Membership) -> str | None:
         return None
     if _is_obsolete(state, listed, accepted):
         return f"no member runs etcd {accepted} any more, and no data has its format"
-    if _is_unbegun(state, listed, accepted):
+    if _is_superseded(state, listed, accepted):
         return f"no member runs etcd {accepted} yet, and {state.observed.cluster.spec.version} is requested"
     return None
 
@@ -140,7 +140,7 @@ def _is_down(state: ClusterState, member: str) -> bool:
     return pod is not None and pod.problem is not None and not (pod.running or pod.etcd_just_exited)
 
 
-def _is_unbegun(state: ClusterState, listed: Membership, accepted: str) -> bool:
+def _is_superseded(state: ClusterState, listed: Membership, accepted: str) -> bool:
     """Return whether no member runs the recorded minor version yet, and another one is requested by now."""
     running = {minor_version(status.version) for status in listed.statuses.values()}
     begun = {*running, minor_version(state.observed.cluster.spec.version)}
@@ -239,7 +239,7 @@ def _preparing(record: MembershipRecord, asked: str) -> str:
     )
 
 
-def _words(former: str | None, asked: str) -> str:
+def _message(former: str | None, asked: str) -> str:
     if former is None:
         return f"members run etcd {asked}"
     words = f"changing etcd from {former} to {asked}"

@@ -47,7 +47,7 @@ class Clusters:
         """Create a cluster, and return it with its defaults. Raises RefusedError."""
         return self.server.request("POST", f"{COLLECTION}?fieldValidation=Strict", manifest)
 
-    def formed(self) -> str:
+    def bootstrapped(self) -> str:
         """Create a cluster that has bootstrapped, and return its name."""
         name = self.name_of(self.create(cluster()))
         self.patch(name, {"status": {"clusterID": "3a57933972cb5131"}}, subresource="status")

@@ -52,7 +52,7 @@ ACCEPTED_CHANGES: list[dict[str, Any]] = [
 def test_a_bootstrapped_cluster_rejects_unsupported_changes(
     clusters: Clusters, change: dict[str, Any], sentence: str
 ) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     with pytest.raises(RefusedError) as refusal:
         clusters.patch(name, {"spec": change})
     assert sentence in refusal.value.message
@@ -77,7 +77,7 @@ def test_tls_settings_cannot_change_even_before_bootstrap(
 
 
 def test_the_storage_size_cannot_shrink_below_the_largest_volume(clusters: Clusters) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     clusters.patch(name, {"status": {"largestVolume": "8Gi"}}, subresource="status")
     clusters.patch(name, {"spec": {"storage": {"size": "900Gi"}}})
     with pytest.raises(RefusedError, match="volumes can't shrink: use the previous size or a larger one"):
@@ -87,7 +87,7 @@ def test_the_storage_size_cannot_shrink_below_the_largest_volume(clusters: Clust
 
 
 def test_a_manually_expanded_volume_does_not_prevent_updates(clusters: Clusters) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     clusters.patch(name, {"status": {"largestVolume": "900Gi"}}, subresource="status")
     clusters.patch(name, {"status": {"phase": "Running"}}, subresource="status")
     clusters.patch(name, {"spec": {"paused": True}})
@@ -103,7 +103,7 @@ def test_a_storage_class_can_be_removed_from_the_spec(clusters: Clusters) -> Non
 
 @pytest.mark.parametrize("change", ACCEPTED_CHANGES, ids=str)
 def test_a_bootstrapped_cluster_accepts_supported_changes(clusters: Clusters, change: dict[str, Any]) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     clusters.patch(name, {"spec": change})
 
 
@@ -117,27 +117,27 @@ def test_a_bootstrapped_cluster_accepts_supported_changes(clusters: Clusters, ch
     ids=str,
 )
 def test_changes_are_validated_like_new_clusters(clusters: Clusters, change: dict[str, Any], sentence: str) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     with pytest.raises(RefusedError) as refusal:
         clusters.patch(name, {"spec": change})
     assert sentence in refusal.value.message
 
 
 def test_a_valid_change_is_rejected_together_with_an_invalid_one(clusters: Clusters) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     with pytest.raises(RefusedError, match=r"spec\.tls can't be changed"):
         clusters.patch(name, {"spec": {"paused": True, "tls": {"client": "Off"}}})
 
 
 def test_removing_default_values_changes_nothing(clusters: Clusters) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     before = clusters.get(name)["metadata"]["resourceVersion"]
     after = clusters.patch(name, {"spec": {"etcd": None, "tls": None, "storage": None, "pod": None, "image": None}})
     assert after["metadata"]["resourceVersion"] == before
 
 
 def test_a_bootstrapped_cluster_can_be_scaled_with_kubectl(clusters: Clusters) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     clusters.patch(name, {"spec": {"replicas": 5}}, subresource="scale")
     assert clusters.get(name)["spec"]["replicas"] == 5
 
@@ -162,20 +162,20 @@ def test_an_invalid_value_is_also_rejected_in_an_update(clusters: Clusters) -> N
     ids=["another ID", "no ID", "no status"],
 )
 def test_the_cluster_id_cannot_change_once_it_is_set(clusters: Clusters, change: dict[str, Any] | None) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     with pytest.raises(RefusedError, match=r"status\.clusterID can't change once it is set"):
         clusters.patch(name, {"status": change}, subresource="status")
 
 
 def test_other_status_fields_of_a_bootstrapped_cluster_can_change(clusters: Clusters) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     clusters.patch(name, {"status": {"phase": "Degraded"}}, subresource="status")
     clusters.patch(name, {"status": {"phase": None, "leader": "orders-x7k2p"}}, subresource="status")
     assert clusters.get(name)["status"] == {"clusterID": "3a57933972cb5131", "leader": "orders-x7k2p"}
 
 
 def test_tls_settings_cannot_change_even_if_a_cluster_is_replaced_without_its_status(clusters: Clusters) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     stored = clusters.get(name)
     del stored["status"]
     stored["spec"]["tls"]["client"] = "Off"
@@ -184,6 +184,6 @@ def test_tls_settings_cannot_change_even_if_a_cluster_is_replaced_without_its_st
 
 
 def test_a_bootstrapped_cluster_accepts_labels_and_annotations(clusters: Clusters) -> None:
-    name = clusters.formed()
+    name = clusters.bootstrapped()
     changed = clusters.patch(name, {"metadata": {"labels": {"team": "a"}, "annotations": {"note": "b"}}})
     assert changed["metadata"]["labels"] == {"team": "a"}

@@ -64,5 +64,5 @@ def test_a_save_succeeds_despite_temporary_faults(operation: str, bucket: Locati
 
 
 def test_a_wrong_key_is_explained(bucket: Location) -> None:
-    refused = run(bucket, "list", more={"AWS_ACCESS_KEY_ID": "nobody"})
+    refused = run(bucket, "list", more={"AWS_ACCESS_KEY_ID": "unknown"})
     assert "it doesn't know the access key: check AWS_ACCESS_KEY_ID" in refused.notes

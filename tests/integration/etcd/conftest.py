@@ -43,20 +43,18 @@ async def client() -> AsyncIterator[GrpcEtcdClient]:
 
 
 @pytest.fixture(scope="session")
-def authorities() -> CAs:
+def cas() -> CAs:
     """The CAs of clusters with TLS."""
     return CAs.new()
 
 
 @pytest.fixture(scope="module")
-async def trio(
-    version: Version, authorities: CAs, tmp_path_factory: pytest.TempPathFactory
-) -> AsyncIterator[list[Server]]:
+async def trio(version: Version, cas: CAs, tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[list[Server]]:
     """Three healthy members with mutual TLS. Tests must leave them unchanged."""
     lab = Lab(tmp_path_factory.mktemp("trio"))
     client = GrpcEtcdClient()
     try:
-        yield await lab.connected_cluster(client, version, 3, authorities=authorities, arguments=STABLE_LEADER)
+        yield await lab.connected_cluster(client, version, 3, cas=cas, arguments=STABLE_LEADER)
     finally:
         await client.close()
         lab.close()

@@ -83,11 +83,11 @@ async def test_leadership_moves_to_the_given_voter(client: GrpcEtcdClient, trio:
 
 
 async def test_a_learner_is_added_started_promoted_and_removed(
-    client: GrpcEtcdClient, trio: list[Server], version: Version, authorities: CAs, lab: Lab
+    client: GrpcEtcdClient, trio: list[Server], version: Version, cas: CAs, lab: Lab
 ) -> None:
     leader = await leader_of(client, trio)
     at = leader.endpoint(cluster_id=(await client.status(leader.endpoint(), within=WITHIN)).cluster_id)
-    joining = lab.server(version, "joining", authorities=authorities)
+    joining = lab.server(version, "joining", cas=cas)
     learner = await add_member(client, at, joining.peer_url, learner=True)
     try:
         assert learner.is_learner
@@ -109,9 +109,9 @@ async def test_a_learner_is_added_started_promoted_and_removed(
 
 
 async def test_the_health_check_succeeds_for_a_user_without_permissions(
-    client: GrpcEtcdClient, version: Version, authorities: CAs, lab: Lab
+    client: GrpcEtcdClient, version: Version, cas: CAs, lab: Lab
 ) -> None:
-    (server,) = lab.cluster(version, 1, authorities=authorities)
+    (server,) = lab.cluster(version, 1, cas=cas)
     await healthy(client, server)
     server.gateway("auth/user/add", {"name": "root", "password": "secret"})
     server.gateway("auth/user/grant", {"user": "root", "role": "root"})

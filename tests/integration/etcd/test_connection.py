@@ -11,7 +11,7 @@ from etcd_operator.etcd.versions import Version
 from tests.integration.etcd_servers import Lab, Server, failed, healthy, until
 
 WITHIN = 30.0
-NO_SERVER = Endpoint(member="nobody", address="127.0.0.1:1", tls=None)
+NO_SERVER = Endpoint(member="unknown", address="127.0.0.1:1", tls=None)
 
 
 async def started(client: GrpcEtcdClient, lab: Lab, version: Version) -> Server:
@@ -94,7 +94,7 @@ async def reconnected(client: GrpcEtcdClient, server: Server) -> float:
     server.start([server])
     other = GrpcEtcdClient()
     try:
-        endpoint = replace(server.endpoint(), member="polled anew")
+        endpoint = replace(server.endpoint(), member="polled again")
 
         async def up() -> None:
             await other.retain_only(())

@@ -21,8 +21,8 @@ WITHIN = 30.0
 
 def members_on_peer_port(server: Server, shown: pki.KeyPair | None) -> str:
     """Return the cluster ID that the peer port reports to a client with the certificate `shown`."""
-    assert server.authorities is not None
-    context = tls_context(server.directory, server.authorities.peer.certificate, shown)
+    assert server.cas is not None
+    context = tls_context(server.directory, server.cas.peer.certificate, shown)
     connection = http.client.HTTPSConnection("127.0.0.1", server.peer_port, context=context, timeout=WITHIN)
     try:
         connection.request("GET", "/members")
@@ -44,25 +44,25 @@ def without_certificate(server: Server) -> Endpoint:
     return replace(endpoint, tls=replace(endpoint.tls, certificate=None, key=None))
 
 
-def as_peer(tls: Tls, authorities: CAs) -> Tls:
+def as_peer(tls: Tls, cas: CAs) -> Tls:
     """Return the same client settings with a certificate of the peer CA."""
-    leaf = pki.issue(authorities.peer, pki.Profile.PEER, common_name="m9", fresh=pki.fresh(), now=datetime.now(UTC))
+    leaf = pki.issue(cas.peer, pki.Profile.PEER, common_name="m9", fresh=pki.fresh(), now=datetime.now(UTC))
     return replace(tls, certificate=leaf.certificate, key=leaf.key)
 
 
 async def test_the_peer_port_rejects_certificates_of_the_client_ca(trio: list[Server]) -> None:
-    authorities = trio[0].authorities
-    assert authorities is not None
-    for certificate in (authorities.application, None):
+    cas = trio[0].cas
+    assert cas is not None
+    for certificate in (cas.application, None):
         with pytest.raises((ssl.SSLError, ConnectionError)):
             members_on_peer_port(trio[0], certificate)
 
 
 async def test_the_peer_port_accepts_certificates_of_the_peer_ca(
-    client: GrpcEtcdClient, trio: list[Server], authorities: CAs
+    client: GrpcEtcdClient, trio: list[Server], cas: CAs
 ) -> None:
     now = datetime.now(UTC)
-    peer = pki.issue(authorities.peer, pki.Profile.PEER, common_name="m9", fresh=pki.fresh(), now=now)
+    peer = pki.issue(cas.peer, pki.Profile.PEER, common_name="m9", fresh=pki.fresh(), now=now)
     report = await client.status(trio[0].endpoint(), within=WITHIN)
     assert int(members_on_peer_port(trio[0], peer), 16) == report.cluster_id
 
@@ -74,7 +74,7 @@ async def test_the_peer_port_accepts_certificates_of_the_peer_ca(
         (as_peer, "it rejected our client certificate"),
         (lambda tls, _: replace(tls, server_name="other.etcd.test"), "names other than the one expected"),
         (
-            lambda tls, authorities: replace(tls, ca=authorities.peer.certificate),
+            lambda tls, cas: replace(tls, ca=cas.peer.certificate),
             "not signed by the expected CA",
         ),
         (lambda tls, _: replace(tls, key=b"nonsense"), "our own certificate, key or trust bundle"),
@@ -84,13 +84,13 @@ async def test_the_peer_port_accepts_certificates_of_the_peer_ca(
 async def test_a_failed_handshake_is_explained(
     client: GrpcEtcdClient,
     trio: list[Server],
-    authorities: CAs,
+    cas: CAs,
     spoil: Callable[[Tls, CAs], Tls],
     message: str,
 ) -> None:
     endpoint = trio[0].endpoint()
     assert endpoint.tls is not None
-    error = await failed(client.put(replace(endpoint, tls=spoil(endpoint.tls, authorities)), b"k", b"v", within=WITHIN))
+    error = await failed(client.put(replace(endpoint, tls=spoil(endpoint.tls, cas)), b"k", b"v", within=WITHIN))
     assert isinstance(error, UnreachableError)
     assert message in error.detail
     assert not error.outcome_unknown
@@ -107,17 +107,17 @@ async def test_a_member_is_called_by_its_address_and_verified_by_its_name(
 
 
 async def test_a_server_without_a_client_ca_accepts_clients_without_a_certificate(
-    client: GrpcEtcdClient, version: Version, authorities: CAs, lab: Lab
+    client: GrpcEtcdClient, version: Version, cas: CAs, lab: Lab
 ) -> None:
-    server = lab.server(version, "m0", authorities=authorities)
+    server = lab.server(version, "m0", cas=cas)
     server.start([server], arguments=["--client-cert-auth=false", "--trusted-ca-file="])
     await until(lambda: client.check_health(without_certificate(server), within=WITHIN))
 
 
 async def test_a_server_with_a_client_ca_requires_certificates_even_if_auth_is_disabled(
-    client: GrpcEtcdClient, version: Version, authorities: CAs, lab: Lab
+    client: GrpcEtcdClient, version: Version, cas: CAs, lab: Lab
 ) -> None:
-    server = lab.server(version, "m0", authorities=authorities)
+    server = lab.server(version, "m0", cas=cas)
     server.start([server], arguments=["--client-cert-auth=false"])
     await healthy(client, server)
     error = await failed(client.check_health(without_certificate(server), within=WITHIN))
@@ -125,9 +125,9 @@ async def test_a_server_with_a_client_ca_requires_certificates_even_if_auth_is_d
 
 
 async def test_renewed_certificates_are_used_without_a_restart(
-    client: GrpcEtcdClient, version: Version, authorities: CAs, lab: Lab
+    client: GrpcEtcdClient, version: Version, cas: CAs, lab: Lab
 ) -> None:
-    (server,) = lab.cluster(version, 1, authorities=authorities)
+    (server,) = lab.cluster(version, 1, cas=cas)
     await healthy(client, server)
     before = [serial_shown(port) for port in (server.client_port, server.peer_port)]
     assert before == [serial_shown(port) for port in (server.client_port, server.peer_port)]
@@ -138,18 +138,18 @@ async def test_renewed_certificates_are_used_without_a_restart(
 
 
 async def test_a_bundle_of_two_client_cas_accepts_certificates_of_both(
-    client: GrpcEtcdClient, version: Version, authorities: CAs, lab: Lab
+    client: GrpcEtcdClient, version: Version, cas: CAs, lab: Lab
 ) -> None:
     now = datetime.now(UTC)
-    second = pki.new_ca("second client authority", fresh=pki.fresh(), now=now)
-    both = pki.bundle(second.certificate, authorities.client.certificate)
-    server = lab.server(version, "m0", authorities=authorities)
+    second = pki.new_ca("second client CA", fresh=pki.fresh(), now=now)
+    both = pki.bundle(second.certificate, cas.client.certificate)
+    server = lab.server(version, "m0", cas=cas)
     server.write_certificates()
     (server.directory / "client-ca.crt").write_bytes(both)
     server.start([server])
     application = pki.issue(second, pki.Profile.CLIENT, common_name="new", fresh=pki.fresh(), now=now)
     await healthy(client, server)
-    by_second = replace(server.endpoint(by=application), member="by the second authority")
+    by_second = replace(server.endpoint(by=application), member="by the second CA")
     assert by_second.tls is not None
     trusting_both = replace(by_second, tls=replace(by_second.tls, ca=both))
     await client.check_health(trusting_both, within=WITHIN)

@@ -63,10 +63,10 @@ async def test_an_object_is_created_as_planned(kube: FakeKube) -> None:
 
 
 async def test_an_existing_object_is_never_adopted(kube: FakeKube) -> None:
-    kube.put(Kind.SERVICE, {**SERVICE, "spec": {"of": "somebody"}})
+    kube.put(Kind.SERVICE, {**SERVICE, "spec": {"of": "another owner"}})
     with pytest.raises(AlreadyExists):
         await do(kube, Create(Kind.SERVICE, "orders", SERVICE, "missing"))
-    assert kube.objects[Kind.SERVICE, "shop", "orders"]["spec"] == {"of": "somebody"}
+    assert kube.objects[Kind.SERVICE, "shop", "orders"]["spec"] == {"of": "another owner"}
 
 
 async def test_an_object_is_patched_only_if_it_has_not_changed_since_the_read(kube: FakeKube) -> None:

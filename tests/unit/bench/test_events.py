@@ -36,8 +36,8 @@ def test_the_ratio_divides_the_median_by_the_median_of_the_baseline() -> None:
 
 
 def test_the_ratio_can_use_another_figure_than_the_seconds() -> None:
-    runs = [run(36.0, beyond_patience_seconds=10.0)]
-    found = figures(runs, BASELINE, of="beyond_patience_seconds")
+    runs = [run(36.0, beyond_replace_after_seconds=10.0)]
+    found = figures(runs, BASELINE, of="beyond_replace_after_seconds")
     assert found["ratio"] == 2.0
     assert found["seconds"] == 36.0
 

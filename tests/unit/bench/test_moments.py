@@ -57,21 +57,21 @@ def test_a_stage_counts_again_if_the_object_left_it_before_the_event() -> None:
 
 
 def test_a_running_start_check_has_not_ended() -> None:
-    def sighting(at: float, state: dict[str, Any]) -> Change:
+    def change(at: float, state: dict[str, Any]) -> Change:
         containers = [{"name": "start-check", "state": state}]
         return Change(at, Kind.POD, pod("a", status={"initContainerStatuses": containers}))
 
-    seen = [sighting(11.0, {"running": {}}), sighting(12.0, {"terminated": {"exitCode": 0}})]
+    seen = [change(11.0, {"running": {}}), change(12.0, {"terminated": {"exitCode": 0}})]
     assert stage_times(seen, CREATION, since=10.0)["start_check_ended"] == 2.0
     assert stage_times(seen, CHANGE, since=10.0)["start_check_running"] == 1.0
 
 
 def test_a_restart_of_etcd_counts_even_if_the_container_ran_before_the_event() -> None:
-    def sighting(at: float, restarts: int) -> Change:
+    def change(at: float, restarts: int) -> Change:
         containers = [{"name": "etcd", "state": {"running": {}}, "restartCount": restarts}]
         return Change(at, Kind.POD, pod("a", status={"containerStatuses": containers}))
 
-    assert stage_times([sighting(9.0, 0), sighting(11.0, 1)], CHANGE, since=10.0) == {"etcd_restarted": 1.0}
+    assert stage_times([change(9.0, 0), change(11.0, 1)], CHANGE, since=10.0) == {"etcd_restarted": 1.0}
 
 
 def test_the_client_secret_is_not_the_secret_of_a_member() -> None:

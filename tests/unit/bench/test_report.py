@@ -29,7 +29,10 @@ def test_each_dns_setting_has_its_own_table() -> None:
 
 
 def test_stages_are_in_the_same_table_as_the_other_figures() -> None:
-    assert report.flat({"seconds": 8.0, "stages_seconds": {"formed": 7.5}}) == {"seconds": 8.0, "formed": 7.5}
+    assert report.flat({"seconds": 8.0, "stages_seconds": {"bootstrapped": 7.5}}) == {
+        "seconds": 8.0,
+        "bootstrapped": 7.5,
+    }
 
 
 def test_a_boolean_has_no_median() -> None:

@@ -33,7 +33,7 @@ def result(*, faults: int = 60, violations: Sequence[Violation] = ()) -> Result:
         seed="s",
         seconds=HALF_AN_HOUR,
         records=(record,) * faults,
-        passed_over=(),
+        skipped=(),
         operations=(),
         recovered_after=1.0,
         violations=violations,

@@ -113,20 +113,20 @@ def test_a_fault_that_remains_impossible_is_skipped_with_the_reason() -> None:
     world = World(unhealthy={99})
     began = world.time
     driver = world.run(fault(1), seconds=100)
-    assert [(each.fault.number, each.reason) for each in driver.passed_over] == [(1, "too few healthy voters")]
+    assert [(each.fault.number, each.reason) for each in driver.skipped] == [(1, "too few healthy voters")]
     assert world.time - began >= SKIP_AFTER
 
 
 def test_a_fault_is_not_skipped_shortly_after_the_recovery_from_another_one() -> None:
     world = World(heals=60.0, leads_at=1000.0 + 70.0)
     driver = world.run(fault(1), fault(2, Kind.KILL_OPERATOR), seconds=200)
-    assert driver.passed_over == []
+    assert driver.skipped == []
     assert [record.target.fault.number for record in driver.records] == [1, 2]
 
 
 def test_a_fault_that_cannot_be_injected_is_skipped_with_the_reason() -> None:
     driver = World(errors=["no such verb"]).run(fault(1), fault(2))
-    assert [(each.fault.number, each.reason) for each in driver.passed_over] == [(1, "no such verb")]
+    assert [(each.fault.number, each.reason) for each in driver.skipped] == [(1, "no such verb")]
     assert [record.target.fault.number for record in driver.records] == [2]
 
 

@@ -34,7 +34,7 @@ def fault(kind: Kind, *, pick: float = 0.0, number: int = 1) -> Fault:
     return Fault(number, kind, 1.0, 1.0, pick)
 
 
-def sight(
+def view(
     *,
     healthy: str = "abc",
     voters: str = "abc",
@@ -90,38 +90,38 @@ def test_each_fault_lasts_as_long_as_its_kind_allows() -> None:
 
 @pytest.mark.parametrize("kind", Kind)
 def test_every_fault_is_possible_in_a_healthy_cluster(kind: Kind) -> None:
-    assert isinstance(choose_target(fault(kind), sight(), (), NODES), Target)
+    assert isinstance(choose_target(fault(kind), view(), (), NODES), Target)
 
 
 def test_the_pick_selects_one_of_the_members_in_the_order_of_their_names() -> None:
-    picks = [victim(choose_target(fault(Kind.DELETE_POD, pick=pick), sight(), (), NODES)) for pick in (0.0, 0.4, 0.99)]
+    picks = [victim(choose_target(fault(Kind.DELETE_POD, pick=pick), view(), (), NODES)) for pick in (0.0, 0.4, 0.99)]
     assert picks == ["a", "b", "c"]
 
 
 def test_only_a_member_with_the_fewest_restarts_is_killed() -> None:
-    seen = sight(restarts={"a": 2, "b": 1, "c": 1})
+    seen = view(restarts={"a": 2, "b": 1, "c": 1})
     assert {victim(choose_target(fault(Kind.KILL, pick=pick), seen, (), NODES)) for pick in (0.0, 0.99)} == {"b", "c"}
 
 
 @pytest.mark.parametrize("kind", sorted(OF_A_MEMBER | OF_ADMISSION))
 def test_no_member_gets_a_fault_while_one_of_three_is_unhealthy(kind: Kind) -> None:
-    assert isinstance(choose_target(fault(kind), sight(healthy="ab"), (), NODES), NotPossible)
+    assert isinstance(choose_target(fault(kind), view(healthy="ab"), (), NODES), NotPossible)
 
 
 @pytest.mark.parametrize("kind", sorted(OF_A_MEMBER | OF_ADMISSION))
 def test_a_member_with_a_fault_counts_as_unhealthy_before_it_is_observed_to_fail(kind: Kind) -> None:
-    assert isinstance(choose_target(fault(kind), sight(), [busy(Kind.KILL, "a")], NODES), NotPossible)
+    assert isinstance(choose_target(fault(kind), view(), [busy(Kind.KILL, "a")], NODES), NotPossible)
 
 
 @pytest.mark.parametrize("kind", sorted(OF_A_NODE - {Kind.LOSE_NODE}))
 def test_while_a_member_is_down_only_its_own_node_gets_a_fault(kind: Kind) -> None:
     for pick in (0.0, 0.99):
-        assert victim(choose_target(fault(kind, pick=pick), sight(healthy="ab"), (), NODES)) == "three"
-        assert victim(choose_target(fault(kind, pick=pick), sight(), [busy(Kind.KILL, "c")], NODES)) == "three"
+        assert victim(choose_target(fault(kind, pick=pick), view(healthy="ab"), (), NODES)) == "three"
+        assert victim(choose_target(fault(kind, pick=pick), view(), [busy(Kind.KILL, "c")], NODES)) == "three"
 
 
 def test_two_of_five_members_may_have_a_fault_but_not_three() -> None:
-    seen, first = sight(voters="abcde", healthy="abcde", asked=5), busy(Kind.SCALE)
+    seen, first = view(voters="abcde", healthy="abcde", asked=5), busy(Kind.SCALE)
     second = busy(Kind.KILL, "a")
     assert isinstance(choose_target(fault(Kind.KILL, pick=0.5), seen, [first, second], NODES), Target)
     assert isinstance(
@@ -130,25 +130,25 @@ def test_two_of_five_members_may_have_a_fault_but_not_three() -> None:
 
 
 def test_a_node_with_a_majority_of_the_voters_gets_no_fault() -> None:
-    seen = sight(nodes={"a": "one", "b": "two", "c": "two"})
+    seen = view(nodes={"a": "one", "b": "two", "c": "two"})
     for pick in (0.0, 0.99):
         assert victim(choose_target(fault(Kind.POWER_CUT, pick=pick), seen, (), NODES)) == "one"
 
 
 def test_a_node_without_voters_gets_no_fault() -> None:
-    seen = sight(nodes={"a": "one", "b": "two", "c": "two"})
+    seen = view(nodes={"a": "one", "b": "two", "c": "two"})
     assert victim(choose_target(fault(Kind.FREEZE, pick=0.99), seen, (), NODES)) == "one"
 
 
 def test_the_control_plane_is_never_off_for_long() -> None:
-    found = {victim(choose_target(fault(Kind.LOSE_NODE, pick=pick / 10), sight(), (), NODES)) for pick in range(10)}
+    found = {victim(choose_target(fault(Kind.LOSE_NODE, pick=pick / 10), view(), (), NODES)) for pick in range(10)}
     assert found == {"two", "three"}
 
 
 @pytest.mark.parametrize("kind", [Kind.LOSE_VOLUME, Kind.LOSE_NODE, Kind.PARTITION_ALL])
 @pytest.mark.parametrize(
     "seen",
-    [sight(asked=5), sight(others=1), sight(healthy="ab"), sight(nodes={"a": "one", "b": "two"}), sight(ending="b")],
+    [view(asked=5), view(others=1), view(healthy="ab"), view(nodes={"a": "one", "b": "two"}), view(ending="b")],
     ids=["too few members", "a learner", "an unhealthy member", "a missing Pod", "a Pod that is being deleted"],
 )
 def test_data_or_the_entire_network_is_lost_only_in_a_healthy_cluster(kind: Kind, seen: ClusterView) -> None:
@@ -157,40 +157,40 @@ def test_data_or_the_entire_network_is_lost_only_in_a_healthy_cluster(kind: Kind
 
 @pytest.mark.parametrize("kind", sorted(set(Kind) - OF_THE_OPERATOR))
 def test_data_is_lost_only_while_no_fault_but_one_of_the_operator_is_active(kind: Kind) -> None:
-    assert isinstance(choose_target(fault(Kind.LOSE_VOLUME), sight(), [busy(kind)], NODES), NotPossible)
-    assert isinstance(choose_target(fault(Kind.LOSE_VOLUME), sight(), [busy(Kind.KILL_OPERATOR)], NODES), Target)
+    assert isinstance(choose_target(fault(Kind.LOSE_VOLUME), view(), [busy(kind)], NODES), NotPossible)
+    assert isinstance(choose_target(fault(Kind.LOSE_VOLUME), view(), [busy(Kind.KILL_OPERATOR)], NODES), Target)
 
 
 @pytest.mark.parametrize("kind", sorted(OF_A_NODE | OF_THE_NETWORK | OF_ADMISSION))
 @pytest.mark.parametrize("other", sorted(OF_A_NODE | OF_THE_NETWORK | OF_ADMISSION))
 def test_only_one_fault_of_nodes_networks_or_admission_is_active_at_a_time(kind: Kind, other: Kind) -> None:
-    assert isinstance(choose_target(fault(kind), sight(), [busy(other)], NODES), NotPossible)
+    assert isinstance(choose_target(fault(kind), view(), [busy(other)], NODES), NotPossible)
 
 
 def test_the_operator_gets_another_fault_only_after_it_has_recovered() -> None:
-    assert isinstance(choose_target(fault(Kind.KILL_OPERATOR), sight(leader="gone"), (), NODES), NotPossible)
-    assert isinstance(choose_target(fault(Kind.KILL_OPERATOR), sight(), [busy(Kind.CUT_OPERATOR)], NODES), NotPossible)
+    assert isinstance(choose_target(fault(Kind.KILL_OPERATOR), view(leader="gone"), (), NODES), NotPossible)
+    assert isinstance(choose_target(fault(Kind.KILL_OPERATOR), view(), [busy(Kind.CUT_OPERATOR)], NODES), NotPossible)
 
 
 @pytest.mark.parametrize("kind", sorted(OF_ADMISSION))
 def test_admission_faults_need_an_active_operator_that_can_report_them(kind: Kind) -> None:
-    assert isinstance(choose_target(fault(kind), sight(leader="gone"), (), NODES), NotPossible)
-    assert isinstance(choose_target(fault(kind), sight(), [busy(Kind.KILL_OPERATOR)], NODES), NotPossible)
+    assert isinstance(choose_target(fault(kind), view(leader="gone"), (), NODES), NotPossible)
+    assert isinstance(choose_target(fault(kind), view(), [busy(Kind.KILL_OPERATOR)], NODES), NotPossible)
 
 
 def test_an_operator_on_a_node_that_is_off_gets_no_fault() -> None:
     off = busy(Kind.LOSE_NODE, "a", node="one")
-    assert isinstance(choose_target(fault(Kind.KILL_OPERATOR), sight(), [off], NODES), NotPossible)
-    assert victim(choose_target(fault(Kind.KILL_OPERATOR), sight(leader="operator-2"), [off], NODES)) == "operator-2"
+    assert isinstance(choose_target(fault(Kind.KILL_OPERATOR), view(), [off], NODES), NotPossible)
+    assert victim(choose_target(fault(Kind.KILL_OPERATOR), view(leader="operator-2"), [off], NODES)) == "operator-2"
 
 
 def test_the_cluster_is_not_scaled_while_it_is_being_scaled() -> None:
-    assert isinstance(choose_target(fault(Kind.SCALE), sight(), [busy(Kind.SCALE)], NODES), NotPossible)
-    assert isinstance(choose_target(fault(Kind.SCALE), sight(), [busy(Kind.KILL, "a")], NODES), Target)
+    assert isinstance(choose_target(fault(Kind.SCALE), view(), [busy(Kind.SCALE)], NODES), NotPossible)
+    assert isinstance(choose_target(fault(Kind.SCALE), view(), [busy(Kind.KILL, "a")], NODES), Target)
 
 
 SIGHTS = st.builds(
-    lambda voters, healthy, nodes: sight(
+    lambda voters, healthy, nodes: view(
         voters=voters, healthy="".join(healthy), asked=len(voters),
         nodes=dict(zip(voters, nodes, strict=False)), leader="operator-1",
     ),

@@ -33,7 +33,7 @@ RESULT = Result(
         record(2, Kind.KILL, 104.2, 104.4),
         record(4, Kind.SCALE, 104.6, None),
     ),
-    passed_over=(SkippedFault(fault(3, Kind.FREEZE), "no node"),),
+    skipped=(SkippedFault(fault(3, Kind.FREEZE), "no node"),),
     operations=(*WRITES, read("110.0", 111, 112), written("u", 120, 121, Outcome.UNKNOWN)),
     recovered_after=3.25,
     violations=(),
@@ -73,7 +73,7 @@ def test_the_report_has_the_seed_all_faults_and_the_skipped_ones(tmp_path: Path)
         "number": 1, "kind": "etcd killed", "victim": "orders-x",
         "done_at": 2.0, "undone_at": 2.0, "recovery_seconds": 1.5,
     }  # fmt: skip
-    assert document["passed_over"] == [{"number": 3, "kind": "node frozen", "reason": "no node"}]
+    assert document["skipped"] == [{"number": 3, "kind": "node frozen", "reason": "no node"}]
 
 
 def test_the_complete_history_is_written_next_to_the_report(tmp_path: Path) -> None:

@@ -39,7 +39,7 @@ def _default(default: object) -> str:
 
 
 def test_every_field_of_the_spec_is_described_with_its_default() -> None:
-    changes = "always|rolls|until formed|never"
+    changes = "always|rolls|never"
     described = re.findall(rf"^\| `([\w.]+)` \| ([^|]+) \| (?:{changes}) \|", REFERENCE, re.MULTILINE)
     assert sorted(described) == sorted(_fields(SCHEMA["spec"]))
 

@@ -167,7 +167,7 @@ async def test_an_object_of_an_earlier_cluster_is_unowned(kube: FakeKube) -> Non
     assert seen.unowned == (UnownedObject("Service", "orders", "an-earlier-uid"),)
 
 
-@pytest.mark.parametrize("owner", [None, "somebody-else"])
+@pytest.mark.parametrize("owner", [None, "another-owner"])
 async def test_an_object_with_the_clusters_labels_and_another_owner_is_unowned(
     kube: FakeKube, owner: str | None
 ) -> None:

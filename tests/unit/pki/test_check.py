@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from etcd_operator import pki
 from etcd_operator.pki import Profile, Reissue
-from tests.unit.pki.authorities import DAY, NAMES, NOW, ca, leaf
+from tests.unit.pki.certificates import DAY, NAMES, NOW, ca, leaf
 
 CA = ca()
 OTHER_CA = ca()

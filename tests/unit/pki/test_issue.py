@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from etcd_operator import pki
-from tests.unit.pki.authorities import DAY, NAMES, NOW, ca, leaf
+from tests.unit.pki.certificates import DAY, NAMES, NOW, ca, leaf
 
 TODAY = datetime.now(UTC)
 

@@ -14,7 +14,7 @@ from etcd_operator.etcd.name_set import encode
 from etcd_operator.observation import BackupJob, BackupObservation
 from etcd_operator.plan.backup import LOST, POD_ENDS_WITHIN, REPEATED_FOR, plan_backup
 from etcd_operator.plan.model import Create, Delete
-from etcd_operator.resources.backup_job import made_from
+from etcd_operator.resources.backup_job import spec_hash
 from etcd_operator.resources.ownership import CLUSTER_UID
 from tests.builders import (
     IDENTITY,
@@ -163,7 +163,7 @@ def test_a_job_whose_result_was_lost_is_repeated_for_a_limited_time() -> None:
 def test_a_stuck_job_is_replaced_when_its_settings_change() -> None:
     (create,) = decide().steps
     assert isinstance(create, Create)
-    stuck = replace(JOB, error='secret "keys" not found', made_from=made_from(create.body))
+    stuck = replace(JOB, error='secret "keys" not found', spec_hash=spec_hash(create.body))
     assert decide(job=stuck).steps == ()
     corrected = replace(STORE, region="eu-west-1")
     (step,) = decide(job=stuck, store=corrected).steps

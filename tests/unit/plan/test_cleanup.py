@@ -54,9 +54,9 @@ def only_waits(seen: Observation) -> bool:
     )
 
 
-def after_removal(seen: Observation, *, keep_claim: bool = False) -> Observation:
+def after_removal(seen: Observation, *, retain_volume: bool = False) -> Observation:
     """Return `seen` after D was removed from etcd. Its objects still exist."""
-    seen = with_record(seen, pending_cleanup=(PendingCleanup(D, retain_volume=keep_claim),))
+    seen = with_record(seen, pending_cleanup=(PendingCleanup(D, retain_volume=retain_volume),))
     return having(seen, a_pod(D), a_claim(D), a_service(D, member=True), a_member_secret(D, "none"))
 
 
@@ -89,7 +89,7 @@ def test_claim_service_and_secret_are_deleted_once_the_pod_is_gone() -> None:
 
 
 def test_a_retained_claim_is_not_deleted() -> None:
-    kept = without(after_removal(STABLE, keep_claim=True), Kind.POD, D)
+    kept = without(after_removal(STABLE, retain_volume=True), Kind.POD, D)
     assert deletions(cleanup_plan(kept)) == {f"delete Service {D}", f"delete Secret {D}"}
 
 

@@ -244,7 +244,7 @@ def test_the_owner_of_claims_follows_the_when_deleted_policy(
 @pytest.mark.parametrize("policy", ["Delete", "Retain"])
 def test_a_claim_with_another_owner_is_not_changed(policy: str) -> None:
     seen = an_observation(Stage.STABLE, spec=a_spec(storage={"whenDeleted": policy}))
-    seen = having(seen, a_claim(MEMBERS[0], owner="somebody-else"))
+    seen = having(seen, a_claim(MEMBERS[0], owner="another-owner"))
     assert steps_of(decide(seen)) == set()
 
 

@@ -81,8 +81,8 @@ def after(seen: Observation, name: str, **changes: Any) -> Observation:
     """Return `seen` with a Pod that does what is planned now, and has `changes`."""
     body = wanted_pod(cluster_state(seen))
     assert body is not None
-    made_from = next(iter(body["metadata"]["annotations"].values()))
-    return having(seen, replace(RestorePod(a_meta(name), made_from), **changes))
+    spec_hash = next(iter(body["metadata"]["annotations"].values()))
+    return having(seen, replace(RestorePod(a_meta(name), spec_hash), **changes))
 
 
 def after_search(seen: Observation, document: Json) -> Observation:

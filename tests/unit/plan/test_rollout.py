@@ -340,22 +340,22 @@ BAD = replace(a_pod(A, spec=NEW, voter=True, running=False, problem=Problem(Caus
 """A was recreated with the new settings, and can't start with them."""
 
 
-def killed(*, just_ended: bool = False, restarts: int = 1, stuck: Pod = BAD) -> Observation:
+def killed(*, just_exited: bool = False, restarts: int = 1, stuck: Pod = BAD) -> Observation:
     """Return A, which fails with the new settings, B, which was killed with the old ones, and C, which serves."""
     pod = replace(
         a_pod(B, voter=True, running=False, problem=KILLED),
         etcd_has_run=True,
-        etcd_just_exited=just_ended,
+        etcd_just_exited=just_exited,
         restarts=restarts,
     )
     return having(not_responding(CHANGED, A, B), stuck, pod)
 
 
 def test_a_killed_member_keeps_its_settings_while_another_one_fails_with_new_ones() -> None:
-    assert steps_of(decide(killed(just_ended=True))) == set()
+    assert steps_of(decide(killed(just_exited=True))) == set()
     assert steps_of(decide(killed())) == set()
     fine = a_pod(A, spec=NEW, voter=True)
-    assert steps_of(decide(killed(just_ended=True, stuck=fine))) == set()
+    assert steps_of(decide(killed(just_exited=True, stuck=fine))) == set()
 
 
 def test_a_member_that_fails_with_its_old_settings_gets_the_new_ones() -> None:

@@ -10,7 +10,7 @@ from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.cluster import RestoreSettings
 from etcd_operator.record import Restore
 from etcd_operator.resources.ownership import MEMBER
-from etcd_operator.resources.restore_pod import MADE_FROM, RESTORES, find_pod, restore_pod
+from etcd_operator.resources.restore_pod import RESTORES, SPEC_HASH, find_pod, restore_pod
 from tests.unit.resources.build import IDENTITY, START_CHECK, spec
 from tests.unit.resources.build import MEMBER as NAME
 
@@ -92,4 +92,4 @@ def test_a_low_memory_limit_of_etcd_does_not_kill_the_agent(limit: str, expected
 def test_another_backup_or_setting_makes_another_pod() -> None:
     other = Restore("prod", "", "another", "", 2**30, 700, 1_000_700)
     bodies = [pod(), pod(restore=other), pod(RestoreSettings("prod", None, identity_secret_name=KEY))]
-    assert len({body["metadata"]["annotations"][MADE_FROM] for body in bodies}) == 3
+    assert len({body["metadata"]["annotations"][SPEC_HASH] for body in bodies}) == 3

@@ -85,7 +85,7 @@ def test_a_member_that_answers_with_another_id_is_unhealthy() -> None:
     assert (phase, reason) == ("Unhealthy", "it reports another member's ID")
 
 
-def test_a_member_that_takes_part_but_serves_no_clients_yet_is_starting() -> None:
+def test_a_member_that_is_in_the_quorum_but_serves_no_clients_yet_is_starting() -> None:
     seen = not_serving_clients(THREE, C)
     assert health.health(seen).healthy == 2
     assert health.member_phase(seen, C) == ("Starting", "it votes, but doesn't serve clients yet")

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Observation
 
 A, B, C = MEMBERS[:3]
-ROOM = 100_000
+MAX_BYTES = 100_000
 STABLE = an_observation(Stage.STABLE)
 
 
@@ -60,15 +60,15 @@ def state_after(*moments: Observation) -> LastKnownState:
     return memory
 
 
-def handover_data(*moments: Observation) -> str:
-    """Return the handover data of a leader that has made these observations."""
-    text, left_out = state_after(*moments).ever.text(room=ROOM)
+def lease_data(*moments: Observation) -> str:
+    """Return the Lease data of a leader that has made these observations."""
+    text, left_out = state_after(*moments).ever.text(max_bytes=MAX_BYTES)
     assert left_out == 0
     return text
 
 
 def state_from(text: str) -> LastKnownState:
-    """Return the state of a new process that has read this handover data."""
+    """Return the state of a new process that has read this Lease data."""
     memory = LastKnownState()
     memory.ever.take_over(text)
     return memory
@@ -182,13 +182,13 @@ def test_no_last_known_revision_is_reported_before_the_cluster_has_bootstrapped(
     )
 
 
-def test_the_handover_data_is_short_and_has_no_names_of_clusters() -> None:
-    assert handover_data(BEFORE) == f'{{"{IDENTITY.uid}":[300,"{A}",{int(NOW.timestamp())}]}}'
-    assert handover_data() == "{}"
+def test_the_lease_data_is_short_and_has_no_names_of_clusters() -> None:
+    assert lease_data(BEFORE) == f'{{"{IDENTITY.uid}":[300,"{A}",{int(NOW.timestamp())}]}}'
+    assert lease_data() == "{}"
 
 
-def test_the_next_leader_reports_the_highest_revision_from_the_handover_data() -> None:
-    status = status_of(at(LOST, 60), memory=state_from(handover_data(BEFORE)))
+def test_the_next_leader_reports_the_highest_revision_from_the_lease_data() -> None:
+    status = status_of(at(LOST, 60), memory=state_from(lease_data(BEFORE)))
     assert status["lastKnownRevision"] == {"revision": 300, "member": A, "at": "2026-11-22T12:00:00Z"}
     assert {entry["name"]: entry.get("lastKnownRevision", {}).get("revision") for entry in status["members"]} == {
         A: None,
@@ -198,26 +198,26 @@ def test_the_next_leader_reports_the_highest_revision_from_the_handover_data() -
 
 
 def test_a_leader_hands_over_the_revisions_that_it_has_received() -> None:
-    second = state_from(handover_data(BEFORE))
+    second = state_from(lease_data(BEFORE))
     for seen in (BEFORE, LOST):
         second.learn(at(seen, 60))
-        assert second.ever.text(room=ROOM) == (handover_data(BEFORE), 0)
+        assert second.ever.text(max_bytes=MAX_BYTES) == (lease_data(BEFORE), 0)
 
 
 def test_the_higher_one_of_the_observed_and_the_received_revision_counts() -> None:
-    memory = state_from(handover_data(BEFORE))
+    memory = state_from(lease_data(BEFORE))
     memory.learn(at(written(STABLE, b=299), 9))
     assert memory.highest == KnownRevision(A, 300, NOW)
     memory.learn(at(written(STABLE, b=301), 18))
     assert memory.highest == KnownRevision(B, 301, moment("12:00:18"))
-    memory.ever.take_over(handover_data(BEFORE))
+    memory.ever.take_over(lease_data(BEFORE))
     memory.learn(at(written(STABLE, b=301), 27))
     assert memory.highest == KnownRevision(B, 301, moment("12:00:18"))
 
 
 def test_a_new_cluster_with_the_same_name_does_not_get_the_earlier_revisions() -> None:
     recreated = of_another_cluster(at(written(STABLE, a=5), 9), "another")
-    for memory in (state_from(handover_data(BEFORE)), state_after(BEFORE)):
+    for memory in (state_from(lease_data(BEFORE)), state_after(BEFORE)):
         memory.learn(recreated)
         assert memory.highest == KnownRevision(A, 5, moment("12:00:09"))
         assert memory.last[C] == KnownRevision(C, 1, moment("12:00:09"))
@@ -226,29 +226,29 @@ def test_a_new_cluster_with_the_same_name_does_not_get_the_earlier_revisions() -
 def test_deleted_clusters_are_forgotten() -> None:
     memory = state_after(BEFORE, of_another_cluster(BEFORE, "another"))
     memory.ever.retain_only({IDENTITY.uid})
-    assert memory.ever.text(room=ROOM) == (handover_data(BEFORE), 0)
+    assert memory.ever.text(max_bytes=MAX_BYTES) == (lease_data(BEFORE), 0)
 
 
 def test_a_cluster_that_was_forgotten_by_mistake_is_back_after_its_next_reconcile() -> None:
     memory = state_after(BEFORE)
     memory.ever.retain_only(set())
     memory.learn(at(LOST, 60))
-    assert memory.ever.text(room=ROOM) == (handover_data(BEFORE), 0)
+    assert memory.ever.text(max_bytes=MAX_BYTES) == (lease_data(BEFORE), 0)
 
 
 def test_the_most_recent_revisions_are_kept_if_there_is_not_enough_space() -> None:
     ever = HighestRevisions()
     for number in range(2000):
         ever.learn(f"{number:036}", KnownRevision("a" * 63, 2**63 - 1, NOW + timedelta(seconds=number % 1000)))
-    room = 200 * 1024
-    text, left_out = ever.text(room=room)
+    max_bytes = 200 * 1024
+    text, left_out = ever.text(max_bytes=max_bytes)
     kept = json.loads(text)
     assert len(kept) == 2000 - left_out > 1450
-    assert room - 150 < len(text.encode()) <= room
+    assert max_bytes - 150 < len(text.encode()) <= max_bytes
     assert min(at for _, _, at in kept.values()) >= (NOW + timedelta(seconds=left_out // 2)).timestamp()
     next_leader = HighestRevisions()
     next_leader.take_over(text)
-    assert next_leader.text(room=room) == (text, 0)
+    assert next_leader.text(max_bytes=max_bytes) == (text, 0)
 
 
 @pytest.mark.parametrize(
@@ -275,7 +275,7 @@ def test_the_most_recent_revisions_are_kept_if_there_is_not_enough_space() -> No
     ],
     ids=lambda text: text[:40],
 )
-def test_invalid_handover_data_is_rejected_as_a_whole(text: str) -> None:
+def test_invalid_lease_data_is_rejected_as_a_whole(text: str) -> None:
     ever = HighestRevisions()
     with_another = text.replace('{"one"', '{"another":[7,"a",1],"one"')
     for found in (text, with_another):
@@ -285,7 +285,7 @@ def test_invalid_handover_data_is_rejected_as_a_whole(text: str) -> None:
 
 
 @pytest.mark.parametrize("entry", ['[9223372036854775807,"a",253402300799]', '[true,"a",true]'])
-def test_extreme_values_in_the_handover_data_can_be_reported(entry: str) -> None:
+def test_extreme_values_in_the_lease_data_can_be_reported(entry: str) -> None:
     memory = state_from(f'{{"{IDENTITY.uid}":{entry}}}')
     memory.learn(not_responding(STABLE))
     reported = of_all(memory, {})

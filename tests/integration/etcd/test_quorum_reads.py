@@ -50,14 +50,14 @@ async def is_listed_as_started(client: GrpcEtcdClient, at: Endpoint, member_id: 
 
 
 async def test_a_learner_can_be_promoted_before_it_serves_clients(
-    client: GrpcEtcdClient, trio: list[Server], version: Version, authorities: CAs, lab: Lab
+    client: GrpcEtcdClient, trio: list[Server], version: Version, cas: CAs, lab: Lab
 ) -> None:
     # From 3.6 on, a leader with more than a hundred entries sends a snapshot. If that already contains the joining
     # member's own announcement, the member serves no clients for seven seconds (publishV3 and
     # snapshotIfNeededAndCompactRaftLog).
     for number in range(150):
         await client.put(trio[0].endpoint(), b"filling", str(number).encode(), within=WITHIN)
-    joining = lab.server(version, "joining", authorities=authorities)
+    joining = lab.server(version, "joining", cas=cas)
     at, metrics = observed(joining)
     leader = (await leader_of(client, trio)).endpoint()
     learner = await add_member(client, leader, joining.peer_url, learner=True)
