@@ -43,7 +43,7 @@ _RULES: tuple[Callable[[ClusterState], Plan | None], ...] = (apply_objects, writ
 
 
 def repair(seen: Observation, *, start_check: StartCheckImage, entropy: bytes) -> tuple[Step, ...]:
-    """Return the steps that restore the cluster in `seen` without a new record. The arguments are those of `plan`."""
+    """Return the steps that restore the observed cluster without a new record. The arguments are those of `plan`."""
     state = ClusterState(seen, start_check, entropy)
     if not state.record.accepts_clients or state.spec.replicas == 0 or check_preconditions(state) is not None:
         return ()

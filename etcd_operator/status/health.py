@@ -98,7 +98,7 @@ def _serves(seen: Observation, name: str) -> bool:
     view = seen.etcd.views.get(name)
     if view is None or not view.healthy or isinstance(view.status, Unknown):
         return False
-    listed = next((entry for member, entry in members(seen) if member == name), None)
+    listed = next((each for member, each in members(seen) if member == name), None)
     return listed is None or listed.id == view.status.member_id
 
 

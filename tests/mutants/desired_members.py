@@ -338,13 +338,13 @@ MEMBER_SELECTION = mutations(
     ("a voter that has just joined is not chosen for removal", " or _is_new_replacement(state, listed, leaving):", ":"),
     (
         "a voter that has just joined is chosen if it has a problem",
-        "in_quorum and progressing and",
-        "in_quorum and",
+        " and progressing",
+        "",
     ),
     (
         "when scaling down, a voter that has just joined can be chosen",
-        "and progressing and others and",
-        "and progressing and",
+        " and others",
+        "",
     ),
     (
         "a healthy member is not replaced like a lost one",

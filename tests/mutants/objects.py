@@ -358,8 +358,8 @@ CLEANUP = mutations(
     ),
     (
         "a cleanup does not end while etcd lists the member",
-        "return claimed or listed or any(",
-        "return claimed or any(",
+        "claimed or listed or any(",
+        "claimed or any(",
     ),
     (
         "a cleanup does not end while etcd may list the member",

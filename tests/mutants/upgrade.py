@@ -33,13 +33,13 @@ UPGRADE = (
         "plan/rules/upgrades.py",
         (
             "the previous version is kept while a member does not respond",
-            "listed.serving >= {*record.voters, *listed.voters} and running == {minor_version(record.target_version)}",
+            "all_serve and running == {minor_version(record.target_version)}",
             "running == {minor_version(record.target_version)}",
         ),
         (
             "the previous version is kept while a member runs it",
-            "listed.voters} and running == {minor_version(record.target_version)}",
-            "listed.voters}",
+            "all_serve and running == {minor_version(record.target_version)}",
+            "all_serve",
         ),
         (
             "a previous release of the same minor version is kept",

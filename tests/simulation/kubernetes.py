@@ -55,7 +55,7 @@ class ApiServer:
     """The objects of a Kubernetes cluster, with its rules about versions, identity, deletion, ownership and quota.
 
     `limits` is the quota: how many objects of a kind may exist. `forbidden` are the kinds that the operator may not
-    read. `written_events` are its events. Objects without a namespace are stored under an empty one.
+    read. `written_events` come from the operator. Objects without a namespace are stored under an empty one.
     `injected` is what a mutating webhook adds to each new Pod: the name of a list in the Pod's spec, and the entry.
     `policy_until` is the end of a policy that rejects the operator's updates of the EtcdCluster's status.
     """

@@ -157,7 +157,8 @@ def _is_over(state: ClusterState, listed: Membership) -> bool:
     ):
         return False
     running = {minor_version(status.version) for status in listed.statuses.values()}
-    return listed.serving >= {*record.voters, *listed.voters} and running == {minor_version(record.target_version)}
+    all_serve = listed.serving >= {*record.voters, *listed.voters}
+    return all_serve and running == {minor_version(record.target_version)}
 
 
 def _needs_no_snapshots(state: ClusterState) -> bool:

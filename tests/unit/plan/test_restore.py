@@ -105,7 +105,7 @@ def restoring(stage: Stage = Stage.OBJECTS_CREATED, **settings: Any) -> Observat
 
 
 def after_restore(seen: Observation, **snapshot: Any) -> Observation:
-    """Return `seen` after the Pod has restored the first member. `snapshot` is what it reports about the snapshot."""
+    """Return `seen` after the Pod has restored the first member. `snapshot` is its report about the snapshot."""
     fetched = {"revision": 700, "alarms": [], "authentication": False, "users": name_set.encode(()), **snapshot}
     reports = {FETCH: fetched, PUBLISH: {"databaseBytes": 2**30}}
     return after(seen, FIRST, reports=reports, succeeded=True, ended=NOW)

@@ -257,7 +257,7 @@ def test_a_single_member_restarts() -> None:
 
 
 def down(seen: Observation, *members: str) -> Observation:
-    """Return `seen` with these members down: they don't respond, and their kubelets report that they aren't ready."""
+    """Return `seen` with these members down: they don't respond, and their kubelets report them as not ready."""
     return unready(not_responding(seen, *members), *members)
 
 
