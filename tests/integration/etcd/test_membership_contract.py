@@ -23,7 +23,9 @@ from tests.integration.etcd_servers import (
     until,
 )
 from tests.membership_contract import (
+    DATA_LOST,
     EXIT_REASONS,
+    FIVE,
     INITIAL_MEMBERS,
     JUST_STARTED,
     RUNS,
@@ -151,8 +153,8 @@ async def results(version: Version, tmp_path_factory: pytest.TempPathFactory) ->
 async def _run_play(play: Scenario, version: Version, lab: Lab) -> list[str]:
     client = GrpcEtcdClient()
     try:
-        # A longer election timeout also delays the first election.
-        arguments = () if play is JUST_STARTED else STABLE_LEADER
+        # A longer election timeout also delays the first election, and can keep a removed member running for minutes.
+        arguments = STABLE_LEADER if play in (DATA_LOST, FIVE) else ()
         return await perform(RealStage(version, lab, client, arguments), play)
     finally:
         await client.close()
