@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from e2e.support.clusters import VERSION, EtcdCluster
+from e2e.support.clusters import VERSION, EtcdCluster, one_pod_per
 from e2e.support.etcdctl import etcdctl
 from e2e.support.invariants import has_exactly
 from e2e.support.kube import Json, Kind, Kube
@@ -16,16 +16,6 @@ from e2e.support.waiting import eventually, throughout
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_UID, MEMBER, SERVING, TRUE
 from etcd_operator.resources.pod import ETCD_CONTAINER
-
-ONE_PER_NODE: Json = {
-    "affinity": {
-        "podAntiAffinity": {
-            "requiredDuringSchedulingIgnoredDuringExecution": [
-                {"labelSelector": {"matchLabels": {CLUSTER: "orders"}}, "topologyKey": "kubernetes.io/hostname"}
-            ]
-        }
-    }
-}
 
 OTHER_VERSION = "3.7.3"
 """Another version whose image the nodes have."""
@@ -38,7 +28,7 @@ ELSEWHERE = "https://127.0.0.1:9"
 def orders(kube: Kube, namespaces: Namespaces) -> Iterator[EtcdCluster]:
     """A cluster of three members, each on a node of its own. All are healthy after each scenario."""
     with namespaces.new("bad-input") as namespace:
-        orders = EtcdCluster(kube, namespace).apply(pod=ONE_PER_NODE).becomes_healthy()
+        orders = EtcdCluster(kube, namespace).apply(pod=one_pod_per("kubernetes.io/hostname")).becomes_healthy()
         with orders.etcd() as etcd:
             etcd.put("before", "everything")
         yield orders

@@ -8,7 +8,7 @@ import pyrage
 import pytest
 
 from e2e.cluster import Cluster
-from e2e.support.clusters import EtcdCluster
+from e2e.support.clusters import EtcdCluster, one_pod_per
 from e2e.support.etcdctl import etcdctl
 from e2e.support.guarantees import writing
 from e2e.support.invariants import all_members_have_the_same_data, has_exactly
@@ -220,7 +220,7 @@ def test_a_new_operator_repairs_and_restarts_a_restored_cluster_without_its_stor
 
 @pytest.mark.serial
 @pytest.mark.usefixtures("nodes", "powered")
-@pytest.mark.repeated("seconds", (0, 1, 2, 3, 4, 6, 8), few=(1,))
+@pytest.mark.repeated("seconds", range(20), few=(1, 7, 15))
 def test_another_member_is_restored_if_the_node_of_the_first_one_loses_power(
     orders: EtcdCluster, cluster: Cluster, kube: Kube, seconds: float
 ) -> None:
@@ -230,10 +230,12 @@ def test_another_member_is_restored_if_the_node_of_the_first_one_loses_power(
     others = [node for node in cluster.nodes if node != lost]
     _lose(orders)
     kube.kubectl("cordon", *others)
-    orders.apply(bootstrap=RESTORE, backup=BACKUP)
+    # No second member fits on the node. Otherwise the restore could complete, and the cluster would lose its quorum.
+    orders.apply(bootstrap=RESTORE, backup=BACKUP, pod=one_pod_per("kubernetes.io/hostname"))
     eventually(lambda: _a_member_is_on(orders, lost))
     time.sleep(seconds)
     cluster.power_off(lost)
+    orders.change(pod={"affinity": None})
     kube.kubectl("uncordon", *others)
     _has_the_data(orders)
 

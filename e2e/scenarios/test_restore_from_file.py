@@ -10,28 +10,18 @@ import pytest
 
 from e2e.cluster import Cluster
 from e2e.support.application import watcher
-from e2e.support.clusters import VERSION, EtcdCluster
+from e2e.support.clusters import VERSION, EtcdCluster, one_pod_per
 from e2e.support.invariants import all_members_have_the_same_data, has_exactly
 from e2e.support.kube import Json, Kind, Kube
 from e2e.support.namespaces import Namespaces
 from e2e.support.store import BUCKET, Store
 from e2e.support.waiting import eventually
-from etcd_operator.resources.ownership import CLUSTER
 from tests.integration.backup import etcd_process
 
 QUOTA_MIB = 16
 
 PLAIN: Json = {"restore": {"storeName": "prod", "path": "plain.db"}}
 FULL: Json = {"restore": {"storeName": "prod", "path": "full.db"}}
-
-ONE_POD: Json = {
-    "podAntiAffinity": {
-        "requiredDuringSchedulingIgnoredDuringExecution": [
-            {"labelSelector": {"matchLabels": {CLUSTER: "orders"}}, "topologyKey": "kubernetes.io/os"}
-        ]
-    }
-}
-"""An affinity with which only one Pod of the cluster gets a node, so that the restore can't complete."""
 
 
 @pytest.fixture(scope="module")
@@ -116,14 +106,15 @@ def test_another_member_is_restored_each_time_that_the_first_one_loses_its_volum
 
     def first_member(phases: set[str], *, bootstrapped: bool) -> str:
         status = orders.status()
-        (member,) = status["membership"]["voters"]
+        member = status["membership"]["voters"][0]
         assert member not in lost
         assert status["restore"]["phase"] in phases, status["plan"]
         assert status.get("clusterID") or not bootstrapped, status["plan"]
         assert orders.claim(member)["status"]["phase"] == "Bound"
         return str(member)
 
-    orders.apply(bootstrap=PLAIN, pod={"affinity": ONE_POD})
+    # With room for only one Pod, the restore can't complete.
+    orders.apply(bootstrap=PLAIN, pod=one_pod_per("kubernetes.io/os"))
     for moment in (
         partial(first_member, {"Restoring", "Joining"}, bootstrapped=False),
         partial(first_member, {"Joining"}, bootstrapped=False),

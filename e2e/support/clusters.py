@@ -29,6 +29,12 @@ def manifest(name: str = "orders", *, replicas: int = 3, version: str = VERSION,
     }
 
 
+def one_pod_per(label: str) -> Json:
+    """Return a `spec.pod` with which nodes that have the same value of `label` run only one Pod of "orders"."""
+    apart = {"labelSelector": {"matchLabels": {CLUSTER: "orders"}}, "topologyKey": label}
+    return {"affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}}
+
+
 @dataclass(frozen=True, slots=True)
 class EtcdCluster:
     """An EtcdCluster: the object itself, the objects that belong to it, and access to etcd."""
