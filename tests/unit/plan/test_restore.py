@@ -44,6 +44,7 @@ from tests.builders import (
 )
 from tests.spec import restore_settings
 from tests.unit.plan.decide import block_reasons, cluster_state, created_body, decide, steps_of
+from tests.unit.status.write import status_of
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -292,6 +293,12 @@ def test_the_volume_of_the_first_member_is_created_before_its_pod() -> None:
 def test_the_progress_of_the_download_is_reported() -> None:
     plan = decide(after(restoring(Stage.SECRETS_CREATED), FIRST, downloaded=40))
     assert plan.message == f"restoring {PATH} to {FIRST} (1.0Gi, 40% downloaded)"
+
+
+@pytest.mark.parametrize(("percent", "phase"), [(None, "Restoring"), (0, "Restoring 0%"), (40, "Restoring 40%")])
+def test_the_phase_shows_the_progress_of_the_download(percent: int | None, phase: str) -> None:
+    """`kubectl get etcd` prints the phase."""
+    assert status_of(after(restoring(Stage.SECRETS_CREATED), FIRST, downloaded=percent))["phase"] == phase
 
 
 def test_etcd_starts_only_after_the_restore_is_recorded() -> None:
