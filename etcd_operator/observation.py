@@ -243,7 +243,7 @@ class RestorePod:
     is when the last one did, None while there is more to do. `succeeded` is whether all have succeeded, and `problem`
     is what keeps the Pod from running. `downloaded` is the progress of the download in steps of 10 percent, None if
     unknown, and `ip` where to ask for it. `ends_by` is when a Pod that is being deleted must have ended, and `node` is
-    where it runs.
+    where it runs. `failed_container` is the container that exited with `error`, if one did.
     """
 
     meta: Meta
@@ -257,6 +257,7 @@ class RestorePod:
     downloaded: int | None = None
     ends_by: datetime | None = None
     node: str | None = None
+    failed_container: str | None = None
 
     @property
     def error_reason(self) -> str:

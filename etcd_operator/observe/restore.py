@@ -51,6 +51,7 @@ def parse_restore_pod(body: Json) -> RestorePod:
         ip=status.get("podIP") if "running" in own.get(FETCH, {}).get("state", {}) else None,
         ends_by=datetime.fromisoformat(ends_by) if ends_by else None,
         node=body["spec"].get("nodeName"),
+        failed_container=failed[0] if failed else None,
     )
 
 

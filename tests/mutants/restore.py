@@ -46,6 +46,11 @@ CONDITIONS = mutations(
         "parse_version(version).minor <= parse_version(asked).minor",
         "parse_version(asked).minor",
     ),
+    (
+        "an older backup is suggested only if etcdutl fails",
+        "if pod.failed_container in {RESTORE, DEFRAGMENT}:",
+        "if pod.failed_container:",
+    ),
     ("a full database is reported before etcd starts", "    if size >= quota:\n", "    if not quota:\n"),
 )
 

@@ -13,7 +13,7 @@ from etcd_operator.etcd.versions import parse_version
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.quantity import rounded
-from etcd_operator.resources.restore_pod import FETCH, FIND, PUBLISH, find_pod, restore_pod
+from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, PUBLISH, RESTORE, find_pod, restore_pod
 from etcd_operator.resources.tuning import tuning, volume
 
 if TYPE_CHECKING:
@@ -123,10 +123,22 @@ def restore_blockers(state: ClusterState) -> Iterator[Blocker]:
     if pod.ended is not None and not pod.succeeded:
         if not starts_empty(state):
             reason = _REASONS.get(pod.error_reason, BlockReason.RESTORE_FAILED)
-            way_out = _remedy(settings, pod) if record.restore is None else _copy(state)
-            yield Blocker(action, reason, f"{pod.error}{way_out}")
+            yield Blocker(action, reason, _failure(state, settings, pod))
     elif pod.succeeded and (why := _result_problem(state, settings, pod)):
         yield Blocker(action, *why)
+
+
+def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> str:
+    """Return why the Pod has failed, and what the user can do."""
+    recorded = state.record.restore
+    if recorded is None:
+        return f"{pod.error}{_remedy(settings, pod)}"
+    if pod.failed_container in {RESTORE, DEFRAGMENT}:
+        return (
+            f"etcdutl failed on {recorded.path}: {pod.error}{_copy(state)}; if the backup is the cause, set "
+            "bootstrap.restore.path to an older one"
+        )
+    return f"{pod.error}{_copy(state)}"
 
 
 def _remedy(settings: RestoreSettings, pod: RestorePod) -> str:
@@ -158,7 +170,8 @@ def backup_problem(state: ClusterState, settings: RestoreSettings, found: Json) 
     path, manifest = found.get("path"), found.get("manifest") or {}
     if found.get("state") not in {"Verified", "Untested"}:
         test = found.get("restoreTest") or {}
-        return BlockReason.BACKUP_REJECTED, f"{path} can't be restored: {found.get('problem') or test.get('message')}"
+        words = f"{path} can't be restored: {found.get('problem') or test.get('message')}"
+        return BlockReason.BACKUP_REJECTED, f"{words}; set bootstrap.restore.path to another backup"
     if manifest.get("data", {}).get("file", "").endswith(".age") and settings.identity_secret_name is None:
         words = f"{path} is encrypted: set bootstrap.restore.identitySecretName to a Secret with the private key"
         return BlockReason.BACKUP_REJECTED, words

@@ -55,6 +55,11 @@ def test_the_error_of_the_agent_names_fields_instead_of_options() -> None:
     assert pod.error == "it is encrypted: name the key with spec.bootstrap.restore.identitySecretName"
 
 
+def test_the_container_that_failed_is_known() -> None:
+    assert seen(phase="Failed", fetch=over(), restore=over(1)).failed_container == "restore"
+    assert seen(phase="Failed", fetch=over(), restore=over()).failed_container is None
+
+
 def test_a_pod_that_was_evicted_has_failed() -> None:
     pod = seen(phase="Failed", fetch={"waiting": {"reason": "PodInitializing"}})
     assert (pod.succeeded, pod.ended is not None, pod.error) == (False, True, "Failed")

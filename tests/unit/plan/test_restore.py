@@ -19,7 +19,7 @@ from etcd_operator.record import PendingCleanup, Restore, RestorePhase
 from etcd_operator.resources.claim import REQUESTED_STORAGE
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED, initial_cluster, peer_url
-from etcd_operator.resources.restore_pod import FETCH, FIND, PUBLISH
+from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, PUBLISH, RESTORE
 from etcd_operator.resources.secret import INITIAL_CLUSTER
 from tests.builders import (
     IDENTITY,
@@ -223,7 +223,7 @@ def test_a_store_that_cannot_be_read_is_reported() -> None:
     ("change", "words"),
     [
         ({"state": "Failed", "restoreTest": {"message": "etcd panicked"}}, "can't be restored: etcd panicked"),
-        ({"state": "Damaged", "problem": "its data object is missing"}, "its data object is missing"),
+        ({"state": "Damaged", "problem": "its data object is missing"}, "missing; set bootstrap.restore.path to an"),
         ({"data": {"file": "snapshot-1.db.zst.age"}}, "set bootstrap.restore.identitySecretName"),
         ({"etcd": {"version": "3.7.3"}}, "set version to 3.7.3 or newer"),
         ({"snapshot": {"sizeBytes": 2**33, "revision": 700}}, "set storage.size to twice the backup"),
@@ -477,6 +477,22 @@ def test_a_volume_with_all_data_is_named_if_the_backup_is_gone() -> None:
     seen = after(seen, FIRST, reports={FETCH: failure("NotFound")}, error="there is no backup", ended=NOW)
     (blocker,) = decide(having(seen, a_claim(B))).blocked
     assert blocker.message == f"there is no backup; the volume of {B} has its data, too"
+
+
+@pytest.mark.parametrize("container", [RESTORE, DEFRAGMENT])
+def test_an_older_backup_is_suggested_if_etcdutl_fails(container: str) -> None:
+    """The operator would retry the same backup indefinitely."""
+    (blocker,) = decide(after(restoring(), FIRST, failed_container=container, error="bad page", ended=NOW)).blocked
+    assert blocker.reason is BlockReason.RESTORE_FAILED
+    assert blocker.message == (
+        f"etcdutl failed on {PATH}: bad page; if the backup is the cause, set bootstrap.restore.path to an older one"
+    )
+
+
+@pytest.mark.parametrize("container", [FETCH, PUBLISH, None])
+def test_no_older_backup_is_suggested_for_other_failures(container: str | None) -> None:
+    (blocker,) = decide(after(restoring(), FIRST, failed_container=container, error="words", ended=NOW)).blocked
+    assert blocker.message == "words"
 
 
 def test_a_backup_that_was_replaced_after_its_selection_is_selected_again() -> None:
