@@ -97,9 +97,13 @@ class ClusterState:
         return self.observed.cluster.record
 
     def first_members_agree(self, agreed: MemberList) -> bool:
-        """Return whether etcd lists exactly the members that were recorded for the bootstrap."""
+        """Return whether etcd lists exactly the members that were recorded for the bootstrap.
+
+        It may also list the joining members of a restore: someone may have saved an old status after they joined.
+        """
         recorded = {peer_url(self.identity, member, self.spec.tls) for member in self.record.voters}
-        return {url for member in agreed.members for url in member.peer_urls} == recorded
+        joining = {peer_url(self.identity, member, self.spec.tls) for member in self.record.joining}
+        return {url for member in agreed.members for url in member.peer_urls} - joining == recorded
 
     def has_leader(self) -> bool:
         """Return whether a first member's etcd is ready, which takes a leader: the cluster has bootstrapped.

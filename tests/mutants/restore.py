@@ -1,4 +1,4 @@
-"""The guards of restores: plan/facts/restore.py and plan/rules/restore.py."""
+"""The guards of restores: plan/facts/restore.py, plan/rules/restore.py and plan/state.py."""
 
 from __future__ import annotations
 
@@ -124,4 +124,10 @@ STEPS = mutations(
     ),
 )
 
-ALL = (*CONDITIONS, *STEPS)
+OLD_STATUS = mutations(
+    "plan/state.py",
+    ("a restore continues from an old status", "- joining == recorded", "== recorded"),
+    ("an old status allows no unrecorded members", "- joining == recorded", "- joining >= recorded"),
+)
+
+ALL = (*CONDITIONS, *STEPS, *OLD_STATUS)

@@ -109,7 +109,7 @@ FAULTS = (
     Fault(
         "the ID of any cluster that responds is recorded",
         state,
-        "return {url for member in agreed.members for url in member.peer_urls} == recorded",
+        "return {url for member in agreed.members for url in member.peer_urls} - joining == recorded",
         "return bool(recorded)",
         scenario_titled("3 to 1 once etcd runs, before bootstrap"),
         "a name is used again",

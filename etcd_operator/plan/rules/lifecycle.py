@@ -57,7 +57,7 @@ def initialize(state: ClusterState) -> Plan | None:
 
 
 def record_cluster_id(state: ClusterState) -> Plan | None:
-    """Record the cluster ID when a quorum lists exactly the first members. It never changes afterwards."""
+    """Record the cluster ID when a quorum lists the first members. It never changes afterwards."""
     record, agreed = state.record, state.observed.etcd.members
     if record.bootstrapped or isinstance(agreed, Unknown) or not state.first_members_agree(agreed):
         return None

@@ -654,5 +654,14 @@ def test_the_first_member_is_the_only_one_that_etcd_lists_after_a_restore() -> N
     assert not plan.record.accepts_clients
 
 
+@pytest.mark.parametrize(("listed", "recorded"), [((FIRST, B), True), ((FIRST, C), False), ((B,), False)])
+def test_the_cluster_id_is_recorded_again_if_an_old_status_returns_while_members_join(
+    listed: tuple[str, ...], *, recorded: bool
+) -> None:
+    seen = with_record(joining(), cluster_id=None, joining=(B,))
+    plan = decide(listing(seen, *(a_member(name) for name in listed)))
+    assert plan.record.bootstrapped is recorded
+
+
 def test_the_settings_of_a_cluster_without_restore_need_no_store() -> None:
     assert wanted_pod(cluster_state(an_observation(Stage.EMPTY, spec=a_spec()))) is None
