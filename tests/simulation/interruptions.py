@@ -8,7 +8,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.resources.kinds import Kind
-from tests.simulation import admission, events, membership, outcomes, rollouts, storage, triggers, volume_changes
+from tests.simulation import (
+    admission,
+    events,
+    membership,
+    outcomes,
+    restores,
+    rollouts,
+    storage,
+    triggers,
+    volume_changes,
+)
 from tests.simulation.nodes import Nodes
 from tests.simulation.scenario import NAME, Scenario, nothing, spec
 
@@ -94,6 +104,18 @@ _DURING_CREATION = (
     events.delete_cluster(when=triggers.at_once),
 )
 
+_DURING_RESTORE = (
+    events.claims_lost(0, when=triggers.changing_with_members(1)),
+    events.delete_with_claims(0, when=triggers.changing_with_members(1)),
+    events.restart_sandboxes(0, when=triggers.changing_with_members(1), emptied=True),
+)
+
+_OLD_STATUSES = (
+    *(restores.old_status(age) for age in (None, *range(1, 7))),
+    *(restores.old_status(age, recreated=True) for age in (None, *range(7))),
+    restores.only_status_is_left(when=triggers.changing),
+)
+
 
 def _during_change(*accidents: Event, sizes: tuple[int, ...]) -> tuple[Event, ...]:
     resizes = (_size(size, when=triggers.changing) for size in sizes)
@@ -124,6 +146,8 @@ ALL: dict[str, tuple[Scenario, tuple[Event, ...]]] = {
     base.name: (base, accidents)
     for base, accidents in (
         (CREATION, _DURING_CREATION),
+        (restores.RESTORE, _DURING_RESTORE),
+        (restores.OLD_STATUS, _OLD_STATUSES),
         (
             SCALE_UP,
             _during_change(*_member_accidents(3), *_member_accidents(3, 4)[:6], *_member_accidents(0), sizes=(3, 1)),

@@ -13,12 +13,13 @@ from etcd_operator.resources.kinds import Kind
 from tests.simulation import events, outcomes, triggers
 from tests.simulation.invariants import require
 from tests.simulation.restore_pods import PATH, BackupStore
-from tests.simulation.scenario import NAMESPACE, Event, Scenario, spec
+from tests.simulation.scenario import NAME, NAMESPACE, Event, Scenario, spec
 from tests.spec import restore_settings
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from etcd_operator.kube.port import Json
     from tests.simulation.world import World
 
 BACKUP = BackupStore(keys=((b"old", b"1"), (b"older", b"2")))
@@ -62,6 +63,15 @@ def _first_member_runs(world: World) -> bool:
 def _restoring(world: World) -> bool:
     """Return whether the first member has a volume, and is being restored."""
     return triggers.claims_made(world) and world.status.get("restore", {}).get("phase") == "Restoring"
+
+
+def _reports_the_store(world: World) -> bool:
+    """Return whether the status says that the store doesn't respond."""
+    return BlockReason.STORE_UNAVAILABLE in _reasons(world)
+
+
+def _reasons(world: World) -> set[str]:
+    return {entry["reason"] for entry in world.status["plan"]["blocked"]}
 
 
 def _volume_is_lost(world: World) -> None:
@@ -148,6 +158,66 @@ def _scenario(
     )
 
 
+def _restored_unless_quorum_is_lost(world: World) -> None:
+    """Require a whole cluster. Only one that was opened to clients may be left without a quorum."""
+    require(world, world.formed, f"the restore is {world.status.get('restore')}")
+    outcomes.best_possible(world)
+
+
+RESTORE = _scenario("restoring a backup", end=_restored_unless_quorum_is_lost, settle_time=2 * RETRY_AFTER)
+
+
+def old_status(age: int | None, *, recreated: bool = False) -> Event:
+    """The EtcdCluster gets the status that it had `age` records ago, or none for None.
+
+    If it is `recreated`, as by a tool that restores objects, it has a new UID. Otherwise it keeps `status.clusterID`,
+    because the API server rejects a change of that.
+    """
+
+    def do(world: World) -> None:
+        old: Json = {} if age is None else world.statuses[-1 - age]
+        if recreated:
+            world.server.delete(Kind.CLUSTER, NAMESPACE, NAME)
+            world.server.create(Kind.CLUSTER, NAMESPACE, {"metadata": {"name": NAME}, "spec": world.scenario.spec})
+        for status in (dict.fromkeys(world.status.keys() - {"clusterID"}), old):
+            world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"status": status}, status=True)
+
+    what = "no status" if age is None else f"the status of {age} records ago"
+    says = f"the EtcdCluster {'is recreated with' if recreated else 'gets'} {what}"
+    return Event(says, lambda world: len(world.statuses) > (age or 0) and not triggers.settled(world), do)
+
+
+def only_status_is_left(*, when: Callable[[World], bool]) -> Event:
+    """All objects and volumes are lost. Then the EtcdCluster is recreated with its last status."""
+
+    def do(world: World) -> None:
+        status = world.status
+        world.server.delete(Kind.CLUSTER, NAMESPACE, NAME)
+        for claim in world.server.list(Kind.CLAIM):
+            world.server.delete(Kind.CLAIM, NAMESPACE, claim["metadata"]["name"])
+        while not triggers.settled(world):
+            world.tick()
+        world.create_cluster()
+        world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"status": status}, status=True)
+
+    return Event("the EtcdCluster is recreated with its status, but without volumes", when, do)
+
+
+def _restored_or_reported(world: World) -> None:
+    """Require a whole cluster, or a blocker that asks the user. Acknowledged writes must still be on two volumes."""
+    written = set(world.history.acknowledged)
+    copies = sum(written <= {(put.key, put.value) for put in data.log.puts} for data in world.etcd.stored.values())
+    require(world, not written or copies >= 2, f"{copies} volumes have the acknowledged writes")
+    if world.formed and not world.server.list(Kind.CLAIM):  # only the status of a complete restore is left
+        outcomes.blocked(BlockReason.CA_UNUSABLE)(world)
+    elif not _reasons(world) & {BlockReason.STATUS_LOST, BlockReason.EARLIER_VOLUMES, BlockReason.STALE_OBJECT}:
+        outcomes.healthy(3)(world)
+
+
+OLD_STATUS = _scenario(
+    "a restore whose status is replaced", end=_restored_or_reported, settle_time=2 * RETRY_AFTER, ifMissing="StartEmpty"
+)
+
 ALL = (
     *(_scenario(f"restored with {members} members", members=members) for members in (1, 3)),
     _scenario(
@@ -155,6 +225,14 @@ ALL = (
         _becomes(BACKUP, "the store responds", when=triggers.settled),
         store=AWAY,
         settle_time=2 * RETRY_AFTER,
+    ),
+    _scenario(
+        "the store goes away while the first member is restored, and returns",
+        _becomes(AWAY, "the store doesn't respond", when=_restoring),
+        _becomes(BACKUP, "the store responds", when=_reports_the_store),
+        settle_time=2 * RETRY_AFTER,
+        disturbed_after=1,
+        ifMissing="StartEmpty",
     ),
     _scenario(
         "a store that can't be reached never counts as empty",

@@ -96,7 +96,7 @@ class World:
     `phase` is how many events of the scenario have happened. Nothing has changed for `unchanged_ticks` ticks, and
     `changed` is when something last did. `observed` are the objects before the operator's last reconcile, and `calls`
     its writes and changes. It saw an earlier state of the kinds in `stale_kinds`, can't reach the members in
-    `unreachable`, and reconciles again after `requeue_after` seconds.
+    `unreachable`, and reconciles again after `requeue_after` seconds. `statuses` has the first status with each record.
     """
 
     scenario: Scenario
@@ -116,6 +116,7 @@ class World:
     stale_kinds: frozenset[Kind] = frozenset()
     unreachable: frozenset[str] = frozenset()
     requeue_after: float = 0.0
+    statuses: tuple[Json, ...] = field(default=(), repr=False)
     log_lines: tuple[str, ...] = field(default=(), repr=False)
     _entropy_count: int = 0
     _violated: invariants.Violated | None = None
@@ -195,6 +196,7 @@ class World:
         self.calls = ()
         if not self.operator_down:
             self._reconcile(fate or Disturbance())
+        self._remember_status()
         self._advance_others()
         if self._changes() != before:
             self.unchanged_ticks, self.changed = 0, self.server.now
@@ -299,6 +301,11 @@ class World:
         if self._violated is not None:
             raise self._violated
         self.calls = tuple(wire.sent)
+
+    def _remember_status(self) -> None:
+        last, status = self.statuses[-1] if self.statuses else {}, self.status
+        if any(last.get(part) != status.get(part) for part in ("membership", "restore", "clusterID")):
+            self.statuses = (*self.statuses, status)
 
     def _next_entropy(self) -> bytes:
         self._entropy_count += 1
