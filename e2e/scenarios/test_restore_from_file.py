@@ -9,13 +9,14 @@ import grpc
 import pytest
 
 from e2e.cluster import Cluster
+from e2e.cluster.waiting import until
 from e2e.support.application import watcher
 from e2e.support.clusters import VERSION, EtcdCluster, one_pod_per
 from e2e.support.invariants import all_members_have_the_same_data, has_exactly
 from e2e.support.kube import Json, Kind, Kube
 from e2e.support.namespaces import Namespaces
 from e2e.support.store import BUCKET, Store
-from e2e.support.waiting import eventually
+from e2e.support.waiting import DEADLINE, eventually
 from tests.integration.backup import etcd_process
 
 QUOTA_MIB = 16
@@ -46,10 +47,10 @@ def _save_snapshots(folder: Path) -> None:
         etcd.ctl("put", "order", "saved")
         etcd.ctl("snapshot", "save", str(folder / "plain.db"))
         with pytest.raises(grpc.RpcError, match="database space exceeded"):
-            etcd_process.fill(etcd, keys=10 * QUOTA_MIB, size=2**19, prefix="filler")
+            etcd_process.fill(etcd, keys=1000, size=2**19, prefix="filler")
         revision = json.loads(etcd.ctl("del", "--prefix", "filler", "--write-out=json"))["header"]["revision"]
         etcd.ctl("compact", "--physical", str(revision))
-        assert "NOSPACE" in etcd.ctl("alarm", "list")
+        until(lambda: "NOSPACE" in etcd.ctl("alarm", "list"), "etcd has raised the alarm", seconds=DEADLINE)
         for user in ("root", "orders-client"):
             etcd.ctl("user", "add", f"{user}:not-a-secret")
             etcd.ctl("user", "grant-role", user, "root")

@@ -63,16 +63,16 @@ def snapshot(version: str, tmp_path_factory: pytest.TempPathFactory) -> tuple[Pa
 @pytest.fixture
 def full_snapshot(version: str, tmp_path: Path) -> tuple[Path, int]:
     """A snapshot with "key" and the alarm NOSPACE, and its revision. All other keys were deleted and compacted."""
-    folder, timeout = tmp_path / "lost", f"--command-timeout={DEADLINE}s"
+    folder = tmp_path / "lost"
     folder.mkdir()
     with etcd_process.running(version.rpartition(".")[0], folder, quota=QUOTA) as lost:
-        lost.ctl(timeout, "put", "key", "value")
+        lost.ctl("put", "key", "value")
         # etcd only counts what it has committed to its database, so a fast machine can write more than the quota.
         with pytest.raises(grpc.RpcError, match="database space exceeded"):
             etcd_process.fill(lost, keys=1000, size=LARGE, prefix="other")
-        until(lambda: NO_SPACE in lost.ctl(timeout, "alarm", "list"), "etcd has raised the alarm", seconds=DEADLINE)
-        revision = json.loads(lost.ctl(timeout, "del", "--prefix", "other", "--write-out=json"))["header"]["revision"]
-        lost.ctl(timeout, "compact", "--physical", str(revision))
+        until(lambda: NO_SPACE in lost.ctl("alarm", "list"), "etcd has raised the alarm", seconds=DEADLINE)
+        revision = json.loads(lost.ctl("del", "--prefix", "other", "--write-out=json"))["header"]["revision"]
+        lost.ctl("compact", "--physical", str(revision))
         lost.ctl("snapshot", "save", str(folder / "snapshot.db"))
     return folder / "snapshot.db", revision
 
