@@ -51,7 +51,7 @@ REPORT_AGAIN = 1800.0
 REQUEUE_UNSAVED = 1.0
 """Seconds between two reconciles while steps are running or the status can't be saved."""
 
-Seen = TypeVar("Seen")
+Observed = TypeVar("Observed")
 
 log = structlog.get_logger()
 
@@ -78,7 +78,7 @@ class Decision:
 
 
 @dataclass(kw_only=True)
-class Reconciler(ABC, Generic[Seen]):
+class Reconciler(ABC, Generic[Observed]):
     """Reconciles one object.
 
     Between reconciles it only remembers failed steps and running calls, for reporting and backoff. Planning doesn't
@@ -110,11 +110,11 @@ class Reconciler(ABC, Generic[Seen]):
         return self.name
 
     @abstractmethod
-    async def observe(self) -> Seen:
+    async def observe(self) -> Observed:
         """Read the object and everything that planning depends on. Raises NotFound if the object is gone."""
 
     @abstractmethod
-    def decide(self, seen: Seen, *, restricted: bool) -> Decision:
+    def decide(self, observed: Observed, *, restricted: bool) -> Decision:
         """Decide what to do.
 
         `restricted` is true while the status can't be saved or a Pod is being stopped. Then only steps that need no new
@@ -122,10 +122,10 @@ class Reconciler(ABC, Generic[Seen]):
         """
 
     @abstractmethod
-    async def execute(self, seen: Seen, step: Step) -> None:
+    async def execute(self, observed: Observed, step: Step) -> None:
         """Carry out one step. Raises KubeError, EtcdError or StaleStepError if it fails."""
 
-    def report(self, seen: Seen, blocked: tuple[Blocker, ...], *, saved: bool) -> None:
+    def report(self, observed: Observed, blocked: tuple[Blocker, ...], *, saved: bool) -> None:
         """Called after each attempt to save the status, to update metrics and state that must survive a failed save."""
 
     async def reconcile(self) -> float:
@@ -135,16 +135,16 @@ class Reconciler(ABC, Generic[Seen]):
         was carried out in these cases.
         """
         self._steps.ended()
-        seen = await self.observe()
+        observed = await self.observe()
         stale = self._status.failing
         restricted = stale or self._steps.stops_pod
-        decision = self.decide(seen, restricted=restricted)
+        decision = self.decide(observed, restricted=restricted)
         self._backoff.retain_only({_key(step) for step in decision.steps})
         blocked = (*self._backoff.blocks(self.timer()), *self._unanswered(), *decision.blocked)
         saved = await self._save_status(decision, blocked)
-        self.report(seen, blocked, saved=saved)
+        self.report(observed, blocked, saved=saved)
         self._write_events(decision, decision.notes(blocked) if saved else self._unsaved_notes(decision, blocked))
-        done = await self._act(seen, decision.steps if saved or restricted else ())
+        done = await self._act(observed, decision.steps if saved or restricted else ())
         if done or (saved and stale):
             return 0.0
         return self._next_look(decision.requeue_after if saved else max(decision.requeue_after, REQUEUE_UNSAVED))
@@ -190,7 +190,7 @@ class Reconciler(ABC, Generic[Seen]):
                 write = self.recorder.write(self.kind, self.namespace, decision.meta, note)
                 self._events.start(note, write, self.timer())
 
-    async def _act(self, seen: Seen, steps: Iterable[Step]) -> bool:
+    async def _act(self, observed: Observed, steps: Iterable[Step]) -> bool:
         """Carry out the steps that are due, in parallel. Returns whether any of them changed something.
 
         Changes of etcd are awaited, because only one is made at a time. Slow responses of the API server are not.
@@ -201,7 +201,7 @@ class Reconciler(ABC, Generic[Seen]):
         }
         for key, step in due.items():
             stops = isinstance(step, Delete) and step.kind is Kind.POD
-            self._steps.start(key, self._try(seen, step), now, stops_pod=stops)
+            self._steps.start(key, self._try(observed, step), now, stops_pod=stops)
         slow = {key for key, step in due.items() if isinstance(step, _ON_KUBERNETES)}
         await asyncio.gather(
             self._steps.wait(due.keys() - slow, within=None),
@@ -213,7 +213,7 @@ class Reconciler(ABC, Generic[Seen]):
         finally:
             self._events.ended()
 
-    async def _try(self, seen: Seen, step: Step) -> bool:
+    async def _try(self, observed: Observed, step: Step) -> bool:
         """Carry out one step. Returns False if it failed, which is reported and retried with backoff.
 
         A missing response from etcd counts as a failure. The next reconcile observes whether the change was made.
@@ -221,7 +221,7 @@ class Reconciler(ABC, Generic[Seen]):
         """
         what, outcome, since = _action(_key(step)), "failed", self.timer()
         try:
-            await self.execute(seen, step)
+            await self.execute(observed, step)
             outcome = "done"
         except (Conflict, NotFound):
             outcome = "conflict"

@@ -40,30 +40,30 @@ class BackupReconciler(Reconciler["BackupObservation"]):
 
     async def observe(self) -> BackupObservation:
         """See `Reconciler.observe`."""
-        seen = await observe_backup(self.kube, namespace=self.namespace, name=self.name, now=self.clock())
-        self._cluster = seen.spec.cluster_name
-        return seen
+        observed = await observe_backup(self.kube, namespace=self.namespace, name=self.name, now=self.clock())
+        self._cluster = observed.spec.cluster_name
+        return observed
 
-    def decide(self, seen: BackupObservation, *, restricted: bool) -> Decision:
+    def decide(self, observed: BackupObservation, *, restricted: bool) -> Decision:
         """See `Reconciler.decide`. Steps always wait until the status is saved."""
-        plan = plan_backup(seen, agent=self.agent)
+        plan = plan_backup(observed, agent=self.agent)
 
         def status(blocked: tuple[Blocker, ...]) -> Json:
-            return build_backup_status(seen, plan, blocked)
+            return build_backup_status(observed, plan, blocked)
 
         return Decision(
-            meta=seen.backup.meta,
-            saved=seen.status,
+            meta=observed.backup.meta,
+            saved=observed.status,
             steps=() if restricted else plan.steps,
             blocked=(),
             requeue_after=plan.requeue_after,
             status=status,
-            notes=lambda blocked: _notes(seen.status, status(blocked)),
+            notes=lambda blocked: _notes(observed.status, status(blocked)),
         )
 
-    async def execute(self, seen: BackupObservation, step: Step) -> None:
+    async def execute(self, observed: BackupObservation, step: Step) -> None:
         """See `Reconciler.execute`."""
-        await change_object(self.kube, seen.namespace, step)
+        await change_object(self.kube, observed.namespace, step)
 
 
 def _notes(old: Json, new: Json) -> list[Note]:

@@ -79,66 +79,66 @@ class ClusterReconciler(Reconciler["Observation"]):
             progress=self.progress,
         )
 
-    def decide(self, seen: Observation, *, restricted: bool) -> Decision:
+    def decide(self, observed: Observation, *, restricted: bool) -> Decision:
         """See `Reconciler.decide`. If `restricted`, only the steps of `plan.repair` are planned."""
         entropy = self.entropy()
-        decision = plan(seen, start_check=self.start_check, entropy=entropy)
-        self.memory.learn(seen)
+        decision = plan(observed, start_check=self.start_check, entropy=entropy)
+        self.memory.learn(observed)
         return Decision(
-            meta=seen.cluster.meta,
-            saved=seen.cluster.status,
-            steps=repair(seen, start_check=self.start_check, entropy=entropy) if restricted else decision.steps,
+            meta=observed.cluster.meta,
+            saved=observed.cluster.status,
+            steps=repair(observed, start_check=self.start_check, entropy=entropy) if restricted else decision.steps,
             blocked=decision.blocked,
             requeue_after=decision.requeue_after,
-            status=lambda blocked: document.build(seen, decision, blocked=blocked, memory=self.memory),
-            notes=lambda blocked: events.notes(seen.cluster, decision, blocked, warnings(seen)),
+            status=lambda blocked: document.build(observed, decision, blocked=blocked, memory=self.memory),
+            notes=lambda blocked: events.notes(observed.cluster, decision, blocked, warnings(observed)),
         )
 
-    async def execute(self, seen: Observation, step: Step) -> None:
+    async def execute(self, observed: Observation, step: Step) -> None:
         """See `Reconciler.execute`."""
         try:
-            await Executor(self.kube, MembershipExecutor(self.etcd, seen, self.remaining), seen).execute(step)
+            await Executor(self.kube, MembershipExecutor(self.etcd, observed, self.remaining), observed).execute(step)
         finally:
             if isinstance(step, Create | Delete) and step.kind is Kind.BACKUP:
                 self._backups.forget()
 
-    def report(self, seen: Observation, blocked: tuple[Blocker, ...], *, saved: bool) -> None:
+    def report(self, observed: Observation, blocked: tuple[Blocker, ...], *, saved: bool) -> None:
         """See `Reconciler.report`."""
-        self._unsaved_nodes = {} if saved else self._unsaved_nodes | _nodes_of(seen)
-        self._measure(seen, blocked, stale=not saved)
+        self._unsaved_nodes = {} if saved else self._unsaved_nodes | _nodes_of(observed)
+        self._measure(observed, blocked, stale=not saved)
 
     async def close(self) -> None:
         """Cancel running calls and close the connections to the members."""
         await super().close()
         await self.etcd.close()
 
-    def _measure(self, seen: Observation, blocked: tuple[Blocker, ...], *, stale: bool) -> None:
+    def _measure(self, observed: Observation, blocked: tuple[Blocker, ...], *, stale: bool) -> None:
         labels = (self.namespace, self.name)
         self.metrics.status_stale.labels(*labels).set(int(stale))
-        state = health.health(seen)
-        if health.is_hibernated(seen, state):
+        state = health.health(observed)
+        if health.is_hibernated(observed, state):
             self.metrics.failure_tolerance.remove_by_labels({"namespace": self.namespace, "cluster": self.name})
-        elif seen.cluster.record.bootstrapped:
+        elif observed.cluster.record.bootstrapped:
             self.metrics.failure_tolerance.labels(*labels).set(state.failure_tolerance)
         self.metrics.blocked.labels(*labels).set(len(blocked))
-        _measure_backups(self.metrics, labels, seen)
-        leader = health.leader_id(seen)
+        _measure_backups(self.metrics, labels, observed)
+        leader = health.leader_id(observed)
         if leader and self._leader and leader != self._leader:
             self.metrics.leader_changes.labels(*labels).inc()
         self._leader = leader or self._leader
 
 
-def _measure_backups(metrics: Metrics, labels: tuple[str, str], seen: Observation) -> None:
+def _measure_backups(metrics: Metrics, labels: tuple[str, str], observed: Observation) -> None:
     """Set the backup metrics from the cluster's EtcdBackups. While they can't be read, times and sizes stay.
 
     Until there is a backup, ages count from the cluster's creation. An alert on the age then fires for a cluster that
     never had a backup, but not for a new one.
     """
-    backups, settings = backup_health(seen), seen.cluster.spec.backup
+    backups, settings = backup_health(observed), observed.cluster.spec.backup
     metrics.backup_healthy.labels(*labels).set(int(backups.healthy is True))
     if backups.healthy is None:
         return
-    last, tested, created = backups.last, backups.last_tested, seen.cluster.created
+    last, tested, created = backups.last, backups.last_tested, observed.cluster.created
     expects_tests = settings is not None and settings.restore_test is not RestoreTests.NEVER
     for gauge, value in (
         (metrics.last_backup, _saved_at(last, default=created if settings else None)),
@@ -158,5 +158,5 @@ def _saved_at(backup: Backup | None, *, default: datetime | None) -> float | Non
     return None if time is None else time.timestamp()
 
 
-def _nodes_of(seen: Observation) -> dict[str, str]:
-    return {pod.member: pod.node for pod in seen.pods.values() if pod.node is not None}
+def _nodes_of(observed: Observation) -> dict[str, str]:
+    return {pod.member: pod.node for pod in observed.pods.values() if pod.node is not None}

@@ -337,9 +337,9 @@ def _claim_owner(spec: ClusterSpec) -> str | None:
 
 
 def _all_respond(names: tuple[str, ...], tls: TLS) -> Etcd:
-    listed = [a_member(name, tls=tls) for name in names]
-    agreed = a_member_list(*listed)
-    views = {member.name: MemberView(a_status(member, leader=listed[0]), agreed) for member in listed}
+    entries = [a_member(name, tls=tls) for name in names]
+    agreed = a_member_list(*entries)
+    views = {member.name: MemberView(a_status(member, leader=entries[0]), agreed) for member in entries}
     return Etcd(views=views, members=agreed, endpoints=_endpoints(names))
 
 
@@ -352,181 +352,181 @@ def _none_respond(names: tuple[str, ...], reason: str = "connection refused") ->
     return Etcd(views=dict.fromkeys(names, silent), members=Unknown(reason), endpoints=_endpoints(names))
 
 
-def rejecting(seen: Observation) -> Observation:
-    """Return `seen` with authentication enabled in etcd, which rejects the operator because it has no user."""
+def rejecting(observed: Observation) -> Observation:
+    """Return `observed` with authentication enabled in etcd, which rejects the operator because it has no user."""
     unauthorized = Unauthorized("MemberList: user name is empty")
-    views = dict.fromkeys(seen.etcd.views, MemberView(unauthorized, unauthorized))
-    return replace(seen, etcd=replace(seen.etcd, views=views, members=unauthorized))
+    views = dict.fromkeys(observed.etcd.views, MemberView(unauthorized, unauthorized))
+    return replace(observed, etcd=replace(observed.etcd, views=views, members=unauthorized))
 
 
-def not_responding(seen: Observation, *names: str, reason: str = "no answer before the deadline") -> Observation:
-    """Return `seen` where these members don't respond. Without `names`, no member responds."""
+def not_responding(observed: Observation, *names: str, reason: str = "no answer before the deadline") -> Observation:
+    """Return `observed` where these members don't respond. Without `names`, no member responds."""
     if not names:
-        return replace(seen, etcd=_none_respond(tuple(seen.etcd.views), reason))
-    views = {**seen.etcd.views, **dict.fromkeys(names, MemberView(Unknown(reason), Unknown(reason)))}
-    return replace(seen, etcd=replace(seen.etcd, views=views))
+        return replace(observed, etcd=_none_respond(tuple(observed.etcd.views), reason))
+    views = {**observed.etcd.views, **dict.fromkeys(names, MemberView(Unknown(reason), Unknown(reason)))}
+    return replace(observed, etcd=replace(observed.etcd, views=views))
 
 
-def not_serving_clients(seen: Observation, *names: str) -> Observation:
-    """Return `seen` where these members reach a quorum but don't serve clients yet."""
-    seen = not_responding(seen, *names)
-    views = {name: replace(view, reads_ok=name in names) for name, view in seen.etcd.views.items()}
-    return replace(seen, etcd=replace(seen.etcd, views=views))
+def not_serving_clients(observed: Observation, *names: str) -> Observation:
+    """Return `observed` where these members reach a quorum but don't serve clients yet."""
+    observed = not_responding(observed, *names)
+    views = {name: replace(view, reads_ok=name in names) for name, view in observed.etcd.views.items()}
+    return replace(observed, etcd=replace(observed.etcd, views=views))
 
 
-def listing(seen: Observation, *members: Member, cluster_id: int = CLUSTER_ID) -> Observation:
-    """Return `seen` where all members that respond report this member list."""
+def listing(observed: Observation, *members: Member, cluster_id: int = CLUSTER_ID) -> Observation:
+    """Return `observed` where all members that respond report this member list."""
     agreed = a_member_list(*members, cluster_id=cluster_id)
     views = {
         name: view if isinstance(view.status, Unknown) else replace(view, agreed=agreed)
-        for name, view in seen.etcd.views.items()
+        for name, view in observed.etcd.views.items()
     }
-    return replace(seen, etcd=replace(seen.etcd, views=views, members=agreed))
+    return replace(observed, etcd=replace(observed.etcd, views=views, members=agreed))
 
 
-def reporting(seen: Observation, member: str, **changes: Any) -> Observation:
-    """Return `seen` where `member` reports `changes` in its Status. It must be a member that responds."""
-    view = seen.etcd.views[member]
+def reporting(observed: Observation, member: str, **changes: Any) -> Observation:
+    """Return `observed` where `member` reports `changes` in its Status. It must be a member that responds."""
+    view = observed.etcd.views[member]
     assert isinstance(view.status, Status), f"{member} doesn't respond"
-    views = {**seen.etcd.views, member: replace(view, status=replace(view.status, **changes))}
-    return replace(seen, etcd=replace(seen.etcd, views=views))
+    views = {**observed.etcd.views, member: replace(view, status=replace(view.status, **changes))}
+    return replace(observed, etcd=replace(observed.etcd, views=views))
 
 
-def led_by(seen: Observation, leader: str) -> Observation:
-    """Return `seen` where all members that respond report `leader` as the leader."""
-    for name, view in seen.etcd.views.items():
+def led_by(observed: Observation, leader: str) -> Observation:
+    """Return `observed` where all members that respond report `leader` as the leader."""
+    for name, view in observed.etcd.views.items():
         if isinstance(view.status, Status):
-            seen = reporting(seen, name, leader_id=a_member(leader).id)
-    return seen
+            observed = reporting(observed, name, leader_id=a_member(leader).id)
+    return observed
 
 
-def with_joining(seen: Observation, *members: str, ready: bool = True) -> Observation:
-    """Return `seen` with joining members that have all their objects.
+def with_joining(observed: Observation, *members: str, ready: bool = True) -> Observation:
+    """Return `observed` with joining members that have all their objects.
 
     They are ready to join, or have no Pod yet if `ready` is False.
     """
-    assert not isinstance(seen.etcd.members, Unknown), "members can only join if the member list is known"
-    tls, record = seen.cluster.spec.tls, seen.cluster.record
-    listed = [entry.name for entry in seen.etcd.members.members]
-    seen = with_record(seen, joining=(*record.joining, *members))
+    assert not isinstance(observed.etcd.members, Unknown), "members can only join if the member list is known"
+    tls, record = observed.cluster.spec.tls, observed.cluster.record
+    entries = [entry.name for entry in observed.etcd.members.members]
+    observed = with_record(observed, joining=(*record.joining, *members))
     for name in members:
-        initial_cluster_value = initial_cluster(IDENTITY, {*listed, name}, tls)
-        seen = having(
-            seen,
+        initial_cluster_value = initial_cluster(IDENTITY, {*entries, name}, tls)
+        observed = having(
+            observed,
             a_service(name, member=True),
-            a_claim(name, owner=_claim_owner(seen.cluster.spec)),
+            a_claim(name, owner=_claim_owner(observed.cluster.spec)),
             a_member_secret(name, initial_cluster_value, tls=tls),
         )
         if ready:
-            seen = having(seen, a_joining_pod(name, peers=record.voters))
-    return seen
+            observed = having(observed, a_joining_pod(name, peers=record.voters))
+    return observed
 
 
-def with_learner(seen: Observation, learner: str, *, started: bool = True, applied: int = 9) -> Observation:
-    """Return `seen` with a learner in etcd's member list.
+def with_learner(observed: Observation, learner: str, *, started: bool = True, applied: int = 9) -> Observation:
+    """Return `observed` with a learner in etcd's member list.
 
     If it has started, it has applied the log up to `applied`, and bootstrap is disabled for it.
     """
-    assert not isinstance(seen.etcd.members, Unknown), "a learner can only be added if the member list is known"
+    assert not isinstance(observed.etcd.members, Unknown), "a learner can only be added if the member list is known"
     entry = a_member(learner, started=started, learner=True)
-    others = [member for member in seen.etcd.members.members if member.name != learner]
-    seen = listing(seen, *others, entry)
+    others = [member for member in observed.etcd.members.members if member.name != learner]
+    observed = listing(observed, *others, entry)
     if not started:
-        return seen
-    leader = a_member(next(iter(seen.etcd.views)))
+        return observed
+    leader = a_member(next(iter(observed.etcd.views)))
     said = replace(a_status(entry, leader=leader), raft_applied_index=applied)
     view = MemberView(said, Unknown("rpc not supported for learner"))
-    views = {**seen.etcd.views, learner: view}
-    seen = having(replace(seen, etcd=replace(seen.etcd, views=views)), a_pod(learner))
-    return having(seen, a_member_secret(learner, BOOTSTRAP_DISABLED, tls=seen.cluster.spec.tls))
+    views = {**observed.etcd.views, learner: view}
+    observed = having(replace(observed, etcd=replace(observed.etcd, views=views)), a_pod(learner))
+    return having(observed, a_member_secret(learner, BOOTSTRAP_DISABLED, tls=observed.cluster.spec.tls))
 
 
-def on_nodes(seen: Observation, **nodes: Node) -> Observation:
-    """Return `seen` with the Pod and claim of each member on a node of its own.
+def on_nodes(observed: Observation, **nodes: Node) -> Observation:
+    """Return `observed` with the Pod and claim of each member on a node of its own.
 
     The nodes are called `node-1`, `node-2` … in the order of the members. `nodes` replaces some of them: `node_1=…`.
     """
     found: dict[str, Node] = {}
-    for turn, name in enumerate(seen.cluster.record.all_members, start=1):
+    for turn, name in enumerate(observed.cluster.record.all_members, start=1):
         node = nodes.get(f"node_{turn}", a_node(f"node-{turn}"))
         found[node.name] = node
-        if name in seen.pods:
-            seen = having(seen, replace(seen.pods[name], node=node.name))
-        if name in seen.claims:
-            seen = having(seen, replace(seen.claims[name], node=node.name))
-    return replace(seen, nodes=found)
+        if name in observed.pods:
+            observed = having(observed, replace(observed.pods[name], node=node.name))
+        if name in observed.claims:
+            observed = having(observed, replace(observed.claims[name], node=node.name))
+    return replace(observed, nodes=found)
 
 
-def without_pod_of(seen: Observation, member: str) -> Observation:
-    """Return `seen` without the Pod of `member`. Only the status still says on which node it ran."""
-    node = seen.pods[member].node
+def without_pod_of(observed: Observation, member: str) -> Observation:
+    """Return `observed` without the Pod of `member`. Only the status still says on which node it ran."""
+    node = observed.pods[member].node
     assert node is not None
-    cluster = replace(seen.cluster, last_nodes={member: node})
-    return without(replace(seen, cluster=cluster), Kind.POD, member)
+    cluster = replace(observed.cluster, last_nodes={member: node})
+    return without(replace(observed, cluster=cluster), Kind.POD, member)
 
 
-def losing(seen: Observation, *members: str) -> Observation:
-    """Return `seen` after these members have lost their Pods, claims and data."""
-    views = {name: view for name, view in seen.etcd.views.items() if name not in members}
-    seen = replace(seen, etcd=replace(seen.etcd, views=views))
-    return without(without(seen, Kind.POD, *members), Kind.CLAIM, *members)
+def losing(observed: Observation, *members: str) -> Observation:
+    """Return `observed` after these members have lost their Pods, claims and data."""
+    views = {name: view for name, view in observed.etcd.views.items() if name not in members}
+    observed = replace(observed, etcd=replace(observed.etcd, views=views))
+    return without(without(observed, Kind.POD, *members), Kind.CLAIM, *members)
 
 
 def having(
-    seen: Observation, *things: Pod | RestorePod | Claim | Secret | Service | Budget | UnownedObject | Node
+    observed: Observation, *things: Pod | RestorePod | Claim | Secret | Service | Budget | UnownedObject | Node
 ) -> Observation:
-    """Return `seen` with `things`. Each replaces the object of the same name."""
+    """Return `observed` with `things`. Each replaces the object of the same name."""
     for thing in things:
         match thing:
             case Pod():
-                seen = replace(seen, pods={**seen.pods, thing.meta.name: thing})
+                observed = replace(observed, pods={**observed.pods, thing.meta.name: thing})
             case RestorePod():
-                seen = replace(seen, restore_pods={**seen.restore_pods, thing.meta.name: thing})
+                observed = replace(observed, restore_pods={**observed.restore_pods, thing.meta.name: thing})
             case Claim():
-                seen = replace(seen, claims={**seen.claims, thing.meta.name: thing})
+                observed = replace(observed, claims={**observed.claims, thing.meta.name: thing})
             case Secret():
-                seen = replace(seen, secrets={**seen.secrets, thing.meta.name: thing})
+                observed = replace(observed, secrets={**observed.secrets, thing.meta.name: thing})
             case Service():
-                seen = replace(seen, services={**seen.services, thing.meta.name: thing})
+                observed = replace(observed, services={**observed.services, thing.meta.name: thing})
             case Budget():
-                seen = replace(seen, budgets={**seen.budgets, thing.meta.name: thing})
+                observed = replace(observed, budgets={**observed.budgets, thing.meta.name: thing})
             case UnownedObject():
-                seen = replace(seen, unowned=(*seen.unowned, thing))
+                observed = replace(observed, unowned=(*observed.unowned, thing))
             case Node():
-                assert not isinstance(seen.nodes, Unknown), "the nodes are unknown"
-                seen = replace(seen, nodes={**seen.nodes, thing.name: thing})
-    return seen
+                assert not isinstance(observed.nodes, Unknown), "the nodes are unknown"
+                observed = replace(observed, nodes={**observed.nodes, thing.name: thing})
+    return observed
 
 
-def without(seen: Observation, kind: Kind, *names: str) -> Observation:
-    """Return `seen` without these objects of `kind`. Without `names`, all of that kind are missing."""
+def without(observed: Observation, kind: Kind, *names: str) -> Observation:
+    """Return `observed` without these objects of `kind`. Without `names`, all of that kind are missing."""
     fields = {
-        Kind.POD: ("pods", seen.pods),
-        Kind.CLAIM: ("claims", seen.claims),
-        Kind.SECRET: ("secrets", seen.secrets),
-        Kind.SERVICE: ("services", seen.services),
-        Kind.BUDGET: ("budgets", seen.budgets),
+        Kind.POD: ("pods", observed.pods),
+        Kind.CLAIM: ("claims", observed.claims),
+        Kind.SECRET: ("secrets", observed.secrets),
+        Kind.SERVICE: ("services", observed.services),
+        Kind.BUDGET: ("budgets", observed.budgets),
     }
     field, objects = fields[kind]
     left = {name: thing for name, thing in objects.items() if names and name not in names}
     assert not names or len(left) == len(objects) - len(names), f"not all of {names} exist"
     changed: dict[str, Any] = {field: left}
-    return replace(seen, **changed)
+    return replace(observed, **changed)
 
 
-def with_spec(seen: Observation, **changes: Any) -> Observation:
-    """Return `seen` with three members and `changes` in the spec."""
-    return replace(seen, cluster=replace(seen.cluster, spec=a_spec(**{"replicas": 3, **changes})))
+def with_spec(observed: Observation, **changes: Any) -> Observation:
+    """Return `observed` with three members and `changes` in the spec."""
+    return replace(observed, cluster=replace(observed.cluster, spec=a_spec(**{"replicas": 3, **changes})))
 
 
-def with_record(seen: Observation, **changes: Any) -> Observation:
-    """Return `seen` with `changes` in the recorded membership."""
-    return replace(seen, cluster=replace(seen.cluster, record=replace(seen.cluster.record, **changes)))
+def with_record(observed: Observation, **changes: Any) -> Observation:
+    """Return `observed` with `changes` in the recorded membership."""
+    return replace(observed, cluster=replace(observed.cluster, record=replace(observed.cluster.record, **changes)))
 
 
-def with_status(seen: Observation, status: Json) -> Observation:
-    """Return `seen` with this status."""
-    return replace(seen, cluster=replace(seen.cluster, status=status))
+def with_status(observed: Observation, status: Json) -> Observation:
+    """Return `observed` with this status."""
+    return replace(observed, cluster=replace(observed.cluster, status=status))
 
 
 def with_data(secret: Secret, changes: Mapping[str, bytes | None]) -> Secret:

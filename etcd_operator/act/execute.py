@@ -28,7 +28,7 @@ class Executor:
 
     kube: Kube
     members: MembershipExecutor
-    seen: Observation
+    observed: Observation
 
     async def execute(self, step: Step) -> None:
         """Carry out `step`. Raises KubeError, and whatever `MembershipExecutor` raises."""
@@ -44,15 +44,15 @@ class Executor:
 
     @property
     def _namespace(self) -> str:
-        return self.seen.cluster.namespace
+        return self.observed.cluster.namespace
 
     @property
     def _identity(self) -> Identity:
-        meta = self.seen.cluster.meta
+        meta = self.observed.cluster.meta
         return Identity(meta.name, self._namespace, meta.uid)
 
     async def _create_ca(self, step: CreateCA) -> None:
-        ca = pki.new_ca(step.common_name, fresh=pki.fresh(), now=self.seen.at)
+        ca = pki.new_ca(step.common_name, fresh=pki.fresh(), now=self.observed.at)
         data = {CERTIFICATE: ca.certificate, KEY: ca.key, CA_BUNDLE: ca.certificate}
         await self.kube.create(
             Kind.SECRET, self._namespace, secret(self._identity, step.name, data, labels=step.labels)
@@ -69,7 +69,7 @@ class Executor:
                     common_name=leaf.common_name,
                     names=leaf.names,
                     fresh=pki.fresh(),
-                    now=self.seen.at,
+                    now=self.observed.at,
                 )
                 data |= {f"{leaf.prefix}.crt": issued.certificate, f"{leaf.prefix}.key": issued.key}
         if step.target is None:
@@ -83,7 +83,7 @@ class Executor:
         return pki.KeyPair(self._ca_data(name, CERTIFICATE), self._ca_data(name, KEY))
 
     def _ca_data(self, name: str, key: str) -> bytes:
-        return self.seen.secrets[name].data[key]
+        return self.observed.secrets[name].data[key]
 
 
 async def change_object(kube: Kube, namespace: str, step: Step) -> None:

@@ -36,7 +36,7 @@ class MembershipExecutor:
     """
 
     etcd: EtcdClient
-    seen: Observation
+    observed: Observation
     remaining: Callable[[], float]
 
     async def execute(self, step: EtcdStep) -> None:
@@ -78,7 +78,7 @@ class MembershipExecutor:
 
         Raises StaleStepError if there are none.
         """
-        healthy = {name: view.status for name, view in self.seen.etcd.views.items() if view.healthy}
+        healthy = {name: view.status for name, view in self.observed.etcd.views.items() if view.healthy}
         leading = [
             name
             for name, status in healthy.items()
@@ -87,11 +87,11 @@ class MembershipExecutor:
         others = [name for name in healthy if name not in leading] if or_any else []
         if not (leading or others):
             raise StaleStepError("the leader doesn't respond to the operator")
-        return [self.seen.etcd.endpoints[name] for name in (*leading, *others)]
+        return [self.observed.etcd.endpoints[name] for name in (*leading, *others)]
 
     async def _unchanged(self, at: Endpoint, *, leads: bool) -> None:
         """Check that a quorum still agrees on the observed member list, and that `at` still leads if required."""
-        known = self.seen.etcd.members
+        known = self.observed.etcd.members
         if leads:
             status = await self.etcd.status(at, within=READ_WITHIN)
             if status.leader_id != status.member_id:

@@ -154,9 +154,9 @@ class GrpcEtcdClient:
         """Maintenance.Alarm, once for the list and once for each alarm."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + within
-        listed = await self._change(at, _ALARM, rpc_pb2.AlarmRequest(), within=within)
-        _require(at, _ALARM, listed.header)
-        for found in listed.alarms:
+        response = await self._change(at, _ALARM, rpc_pb2.AlarmRequest(), within=within)
+        _require(at, _ALARM, response.header)
+        for found in response.alarms:
             request = rpc_pb2.AlarmRequest(
                 action=rpc_pb2.AlarmRequest.DEACTIVATE, memberID=found.memberID, alarm=found.alarm
             )

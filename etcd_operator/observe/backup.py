@@ -66,7 +66,7 @@ async def observe_backup(kube: Kube, *, namespace: str, name: str, now: datetime
     """
     body = await kube.get(Kind.BACKUP, namespace, name)
     backup, spec = parse.backup(body), BackupSpec.parse(body["spec"])
-    seen = BackupObservation(
+    observed = BackupObservation(
         backup=backup,
         namespace=namespace,
         generation=body["metadata"]["generation"],
@@ -75,7 +75,7 @@ async def observe_backup(kube: Kube, *, namespace: str, name: str, now: datetime
         at=now,
     )
     if backup.finished:
-        return seen
+        return observed
     raw, job = await asyncio.gather(
         _find(kube, Kind.CLUSTER, namespace, spec.cluster_name),
         _find(kube, Kind.JOB, namespace, job_name(name, backup.meta.uid)),
@@ -85,16 +85,16 @@ async def observe_backup(kube: Kube, *, namespace: str, name: str, now: datetime
         found = parse_job(job, pods)
         if not (found.ended or found.error) and not any(parse.has_begun(pod.get("status", {})) for pod in pods):
             found = replace(found, error=await _warning(kube, namespace, [job, *pods]))
-        seen = replace(seen, job=found)
+        observed = replace(observed, job=found)
     if raw is None:
-        return seen
+        return observed
     cluster = parse.cluster(raw)
     settings, uid = cluster.spec.backup, cluster.meta.uid
     store = None if settings is None else await _find(kube, Kind.STORE, namespace, settings.store_name)
     jobs = await kube.list(Kind.JOB, namespace, labels=f"{BACKUP_OF}={uid}")
-    needs_others = seen.job is None or seen.job.kept is not None
+    needs_others = observed.job is None or observed.job.kept is not None
     return replace(
-        seen,
+        observed,
         cluster=cluster,
         cluster_spec=raw["spec"],
         store=None if store is None else StoreSpec.parse(store["spec"]),

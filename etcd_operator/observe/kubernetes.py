@@ -76,10 +76,10 @@ async def read(
     uid, cluster = raw["metadata"]["uid"], parse.cluster(raw)
     if unsaved_nodes:
         cluster = replace(cluster, last_nodes={**cluster.last_nodes, **unsaved_nodes})
-    listed = dict(zip(_LISTED, lists, strict=True))
-    unlabelled = await _unlabelled(kube, cluster, listed[Kind.CLAIM])
-    listed[Kind.CLAIM] = [*listed[Kind.CLAIM], *(body for body in unlabelled if _uid_label(body) not in {"", uid})]
-    ours = {kind: [body for body in bodies if _is_ours(kind, body, uid)] for kind, bodies in listed.items()}
+    by_kind = dict(zip(_LISTED, lists, strict=True))
+    unlabelled = await _unlabelled(kube, cluster, by_kind[Kind.CLAIM])
+    by_kind[Kind.CLAIM] = [*by_kind[Kind.CLAIM], *(body for body in unlabelled if _uid_label(body) not in {"", uid})]
+    ours = {kind: [body for body in bodies if _is_ours(kind, body, uid)] for kind, bodies in by_kind.items()}
     ours[Kind.CLAIM] += [body for body in unlabelled if _uid_label(body) in {"", uid}]
     pods = [parse.pod(body) for body in ours[Kind.POD] if not _restores(body)]
     restore_pods = [parse_restore_pod(body) for body in ours[Kind.POD] if _restores(body)]
@@ -111,7 +111,7 @@ async def read(
         unowned=tuple(
             sorted(
                 UnownedObject(kind.value.kind, body["metadata"]["name"], _uid_label(body), _data_since(kind, body))
-                for kind, bodies in listed.items()
+                for kind, bodies in by_kind.items()
                 for body in bodies
                 if not _is_ours(kind, body, uid)
             )
@@ -146,13 +146,13 @@ def _is_crowded(cluster: Cluster, pods: Iterable[Pod], nodes: Mapping[str, Node]
     return any(single_point_of_failure(place) is not None for place in places)
 
 
-async def _unlabelled(kube: Kube, cluster: Cluster, listed: list[Json]) -> list[Json]:
+async def _unlabelled(kube: Kube, cluster: Cluster, labelled: list[Json]) -> list[Json]:
     """Return claims of members whose label was removed, so that the list doesn't have them.
 
     That a claim is missing in a list doesn't prove that the data is gone. Names of members are never reused, so a claim
     with such a name belongs to the member, unless its label names another cluster.
     """
-    known = {body["metadata"]["name"] for body in listed}
+    known = {body["metadata"]["name"] for body in labelled}
     missing = [name for name in cluster.record.voters if name not in known] if cluster.record.bootstrapped else []
     found = await asyncio.gather(*(_or_none(kube, cluster, name) for name in missing))
     return [body for body in found if body is not None]

@@ -53,52 +53,52 @@ class BackupPlan:
     requeue_after: float = REQUEUE_BACKUP
 
 
-def plan_backup(seen: BackupObservation, *, agent: StartCheckImage) -> BackupPlan:
-    """Return what to do for the EtcdBackup in `seen`. `agent` is the operator's own image.
+def plan_backup(observed: BackupObservation, *, agent: StartCheckImage) -> BackupPlan:
+    """Return what to do for the EtcdBackup in `observed`. `agent` is the operator's own image.
 
     An EtcdBackup that has ended is never started again.
     """
-    if seen.backup.phase is not None and seen.backup.finished:
-        return BackupPlan(seen.backup.phase, requeue_after=inf)
-    if seen.backup.meta.deleting:  # a finalizer may delay that
-        return BackupPlan(seen.backup.phase or BackupPhase.WAITING, "it is being deleted")
-    if seen.job is not None:
-        return _running(seen, seen.job, agent)
-    if "restoreTest" in seen.status:
-        return BackupPlan(BackupPhase.COMPLETE, seen.status.get("message", ""))
-    return _start(seen, agent)
+    if observed.backup.phase is not None and observed.backup.finished:
+        return BackupPlan(observed.backup.phase, requeue_after=inf)
+    if observed.backup.meta.deleting:  # a finalizer may delay that
+        return BackupPlan(observed.backup.phase or BackupPhase.WAITING, "it is being deleted")
+    if observed.job is not None:
+        return _running(observed, observed.job, agent)
+    if "restoreTest" in observed.status:
+        return BackupPlan(BackupPhase.COMPLETE, observed.status.get("message", ""))
+    return _start(observed, agent)
 
 
-def _start(seen: BackupObservation, agent: StartCheckImage) -> BackupPlan:
+def _start(observed: BackupObservation, agent: StartCheckImage) -> BackupPlan:
     """Create the Job, or report what is missing."""
-    cluster, name = seen.cluster, seen.spec.cluster_name
-    uid = seen.status.get("clusterUID") or seen.backup.meta.labels.get(CLUSTER_UID)
+    cluster, name = observed.cluster, observed.spec.cluster_name
+    uid = observed.status.get("clusterUID") or observed.backup.meta.labels.get(CLUSTER_UID)
     if uid is not None and (cluster is None or cluster.meta.uid != uid):
         why = f"its EtcdCluster {name} (UID {uid}) was deleted: `etcd-backup list` shows its backups"
-        return BackupPlan(BackupPhase.COMPLETE if "path" in seen.status else BackupPhase.FAILED, why)
-    if cluster is None or cluster.spec.backup is None or seen.store is None:
-        return BackupPlan(BackupPhase.WAITING, _missing(seen))
-    if why := next(_unready(seen, cluster), ""):
+        return BackupPlan(BackupPhase.COMPLETE if "path" in observed.status else BackupPhase.FAILED, why)
+    if cluster is None or cluster.spec.backup is None or observed.store is None:
+        return BackupPlan(BackupPhase.WAITING, _missing(observed))
+    if why := next(_unready(observed, cluster), ""):
         return BackupPlan(BackupPhase.WAITING, why)
-    body = _job(seen, agent)
-    create = Create(Kind.JOB, body["metadata"]["name"], body, f"{seen.backup.meta.name} is to be saved")
+    body = _job(observed, agent)
+    create = Create(Kind.JOB, body["metadata"]["name"], body, f"{observed.backup.meta.name} is to be saved")
     return BackupPlan(BackupPhase.SAVING, "", (create,))
 
 
-def _job(seen: BackupObservation, agent: StartCheckImage) -> Json:
+def _job(observed: BackupObservation, agent: StartCheckImage) -> Json:
     """Return the Job as it would be created now, or an empty object if something is missing."""
-    cluster, store = seen.cluster, seen.store
+    cluster, store = observed.cluster, observed.store
     if cluster is None or cluster.spec.backup is None or store is None:
         return {}
     running = replace(
         cluster, spec=replace(cluster.spec, version=cluster.record.target_version or cluster.spec.version)
     )
-    return backup_job(seen, running, cluster.spec.backup, store, agent)
+    return backup_job(observed, running, cluster.spec.backup, store, agent)
 
 
-def _missing(seen: BackupObservation) -> str:
+def _missing(observed: BackupObservation) -> str:
     """Return which object or setting is missing, and how to fix it."""
-    name, cluster = seen.spec.cluster_name, seen.cluster
+    name, cluster = observed.spec.cluster_name, observed.cluster
     if cluster is None:
         return f"there is no EtcdCluster {name} in this namespace"
     if cluster.spec.backup is None:
@@ -109,7 +109,7 @@ def _missing(seen: BackupObservation) -> str:
     )
 
 
-def _unready(seen: BackupObservation, cluster: Cluster) -> Iterator[str]:
+def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
     """Return what the backup is waiting for."""
     name = cluster.meta.name
     if cluster.meta.deleting:
@@ -123,53 +123,55 @@ def _unready(seen: BackupObservation, cluster: Cluster) -> Iterator[str]:
     quorum = (each for each in cluster.status.get("conditions", ()) if each["type"] == ConditionType.HAS_QUORUM)
     if any(each["status"] == "False" for each in quorum):
         yield f"EtcdCluster {name} has no quorum"
-    if other := next(iter((*seen.running, *_ahead(seen))), ""):
+    if other := next(iter((*observed.running, *_ahead(observed))), ""):
         yield f"waits for {other}: only one backup of a cluster runs at a time"
 
 
-def _ahead(seen: BackupObservation) -> Iterator[str]:
+def _ahead(observed: BackupObservation) -> Iterator[str]:
     """Return the older unfinished backups. Only one backup may start at a time."""
-    own = (seen.backup.created, seen.backup.meta.name)
-    waiting = ((each.created, each.meta.name) for each in seen.siblings if not (each.finished or each.meta.deleting))
+    own = (observed.backup.created, observed.backup.meta.name)
+    waiting = (
+        (each.created, each.meta.name) for each in observed.siblings if not (each.finished or each.meta.deleting)
+    )
     return (name for created, name in sorted(waiting) if (created, name) < own)
 
 
-def _running(seen: BackupObservation, job: BackupJob, agent: StartCheckImage) -> BackupPlan:
-    saved = job.manifest is not None or "path" in seen.status
+def _running(observed: BackupObservation, job: BackupJob, agent: StartCheckImage) -> BackupPlan:
+    saved = job.manifest is not None or "path" in observed.status
     phase = BackupPhase.TESTING if saved else BackupPhase.SAVING
     if job.meta.deleting:
-        return BackupPlan(phase, seen.status.get("message", ""))
-    if job.pod_ends_by is not None and seen.at - job.pod_ends_by > POD_ENDS_WITHIN:
+        return BackupPlan(phase, observed.status.get("message", ""))
+    if job.pod_ends_by is not None and observed.at - job.pod_ends_by > POD_ENDS_WITHIN:
         # Kubernetes starts no other Pod before this one has ended, which a lost node never reports.
         return BackupPlan(phase, steps=(Delete(Kind.JOB, job.meta, "its node is lost; another Job continues"),))
     if not job.ended:
-        outdated = job.error and not saved and (body := _job(seen, agent)) and spec_hash(body) != job.spec_hash
+        outdated = job.error and not saved and (body := _job(observed, agent)) and spec_hash(body) != job.spec_hash
         again = Delete(Kind.JOB, job.meta, "it can't start, and its settings have changed")
         return BackupPlan(phase, job.error, (again,) if outdated else ())
     lost = job.manifest is None and job.succeeded
-    if lost and seen.at - seen.backup.created < REPEATED_FOR:
+    if lost and observed.at - observed.backup.created < REPEATED_FOR:
         return BackupPlan(phase, steps=(Delete(Kind.JOB, job.meta, f"{LOST}; the next Job repeats it"),))
     if not saved:
-        return BackupPlan(BackupPhase.FAILED, _cause(seen, job))
+        return BackupPlan(BackupPhase.FAILED, _cause(observed, job))
     gone = (
         Delete(Kind.BACKUP, other.meta, f"the retention no longer covers {other.meta.name}")
-        for other in seen.siblings
-        if _is_gone(other, seen, job)
+        for other in observed.siblings
+        if _is_gone(other, observed, job)
     )
-    end = Delete(Kind.JOB, job.meta, f"{seen.backup.meta.name} is complete")
+    end = Delete(Kind.JOB, job.meta, f"{observed.backup.meta.name} is complete")
     message = "" if job.kept is not None else job.error
     return BackupPlan(BackupPhase.TESTING, message, (end, *gone), has_result=True)
 
 
-def _cause(seen: BackupObservation, job: BackupJob) -> str:
+def _cause(observed: BackupObservation, job: BackupJob) -> str:
     """Return why there is no backup. After a timeout the Pod is gone, but the status still has its last message."""
-    before = seen.status.get("message", "")
+    before = observed.status.get("message", "")
     return f"{job.error}; before: {before}" if job.timed_out and before else job.error or LOST
 
 
-def _is_gone(other: Backup, seen: BackupObservation, job: BackupJob) -> bool:
+def _is_gone(other: Backup, observed: BackupObservation, job: BackupJob) -> bool:
     """Return whether the retention has kept the backup `other` until the Job of this backup applied it."""
-    saved = seen.status.get("createdAt") if job.manifest is None else job.manifest["createdAt"]
+    saved = observed.status.get("createdAt") if job.manifest is None else job.manifest["createdAt"]
     if job.kept is None or saved is None or other.saved_at is None or not other.finished or other.meta.deleting:
         return False
     was_there = other.location == job.location and other.saved_at < datetime.fromisoformat(saved)

@@ -69,8 +69,8 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
     if not state.record.bootstrapped:
         yield from _of_bootstrap(state)
         return
-    listed = state.membership
-    if listed is None:
+    membership = state.membership
+    if membership is None:
         message = (
             "no quorum of members responds, so the operator adds, removes and replaces no member, and deletes no data"
         )
@@ -82,17 +82,17 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
         if isinstance(state.observed.nodes, Unknown) and all_fail(state):
             yield _of_restart(state.observed.nodes)
         return
-    if listed.unmanaged:
-        yield _outdated_record(state, listed) or _unmanaged_member(listed)
+    if membership.unmanaged:
+        yield _outdated_record(state, membership) or _unmanaged_member(membership)
         return
     if state.record.accepts_clients:
         yield from _of_alarms(state)
-    yield from _of_quorum(state, listed)
-    yield from _of_version(state, listed)
+    yield from _of_quorum(state, membership)
+    yield from _of_version(state, membership)
     yield from _of_volumes(state)
-    yield from _of_quota(state, listed)
+    yield from _of_quota(state, membership)
     if isinstance(state.observed.nodes, Unknown):
-        yield from _of_nodes(state, listed, state.observed.nodes)
+        yield from _of_nodes(state, membership, state.observed.nodes)
 
 
 def _of_bootstrap(state: ClusterState) -> Iterator[Blocker]:
@@ -116,9 +116,9 @@ def _is_given_up(state: ClusterState, agreed: MemberList) -> bool:
     return any(url in given_up for entry in agreed.members for url in entry.peer_urls)
 
 
-def _outdated_record(state: ClusterState, listed: Membership) -> Blocker | None:
+def _outdated_record(state: ClusterState, membership: Membership) -> Blocker | None:
     """Report voters that aren't recorded but have this cluster's volumes; None if there are none."""
-    names = (member_of(state.identity, entry.peer_urls, state.spec.tls) for entry in listed.unmanaged)
+    names = (member_of(state.identity, entry.peer_urls, state.spec.tls) for entry in membership.unmanaged)
     ours = ", ".join(name for name in names if name is not None and name in state.observed.claims)
     if not ours:
         return None
@@ -130,9 +130,11 @@ def _outdated_record(state: ClusterState, listed: Membership) -> Blocker | None:
     return Blocker("change the members", BlockReason.STATUS_LOST, message)
 
 
-def _unmanaged_member(listed: Membership) -> Blocker:
-    names = ", ".join(f"{entry.name or hex_id(entry.id)} at {' '.join(entry.peer_urls)}" for entry in listed.unmanaged)
-    first = hex_id(listed.unmanaged[0].id)
+def _unmanaged_member(membership: Membership) -> Blocker:
+    names = ", ".join(
+        f"{entry.name or hex_id(entry.id)} at {' '.join(entry.peer_urls)}" for entry in membership.unmanaged
+    )
+    first = hex_id(membership.unmanaged[0].id)
     message = (
         f"etcd has a member that the operator didn't add: {names}. If it is one of this cluster's own "
         f"members, restore its peer URL with etcdctl member update {first}; otherwise remove it with etcdctl member "
@@ -158,29 +160,33 @@ def _of_alarms(state: ClusterState) -> Iterator[Blocker]:
         yield Blocker("return consistent data", BlockReason.CORRUPT, message)
 
 
-def _of_quorum(state: ClusterState, listed: Membership) -> Iterator[Blocker]:
+def _of_quorum(state: ClusterState, membership: Membership) -> Iterator[Blocker]:
     """Report changes that need more healthy voters."""
-    record, healthy = state.record, len(listed.in_quorum)
-    numbers = f"{healthy} of {listed.size} voters healthy, quorum is {quorum(listed.size)}"
-    waiting = f"waiting for {', '.join(name for name in listed.voters if name not in listed.in_quorum) or 'others'}"
-    leaving = _leaving(state, listed)
-    if leaving is not None and not can_remove(listed, leaving):
+    record, healthy = state.record, len(membership.in_quorum)
+    numbers = f"{healthy} of {membership.size} voters healthy, quorum is {quorum(membership.size)}"
+    waiting = (
+        f"waiting for {', '.join(name for name in membership.voters if name not in membership.in_quorum) or 'others'}"
+    )
+    leaving = _leaving(state, membership)
+    if leaving is not None and not can_remove(membership, leaving):
         yield Blocker(f"remove {leaving}", BlockReason.QUORUM, f"removing {leaving} isn't safe: {numbers}; {waiting}")
     elif (
         record.joining
-        and not listed.learners
+        and not membership.learners
         and record.removing is None
-        and len(listed.remaining) < needed_to_add(listed.size)
+        and len(membership.remaining) < needed_to_add(membership.size)
     ):
-        message = f"adding {record.joining[0]} needs {needed_to_add(listed.size)} healthy voters: {numbers}; {waiting}"
+        message = (
+            f"adding {record.joining[0]} needs {needed_to_add(membership.size)} healthy voters: {numbers}; {waiting}"
+        )
         yield Blocker(f"add {record.joining[0]}", BlockReason.QUORUM, message)
 
 
-def _of_version(state: ClusterState, listed: Membership | None) -> Iterator[Blocker]:
+def _of_version(state: ClusterState, membership: Membership | None) -> Iterator[Blocker]:
     asked, accepted = state.observed.cluster.spec.version, state.record.target_version
     if accepted is None or accepted == asked:
         return
-    if why := version_blocker(state, listed):
+    if why := version_blocker(state, membership):
         yield Blocker(f"run etcd {asked}", BlockReason.VERSION_REJECTED, f"still on etcd {accepted}: {why}")
     elif needs_backup(state) and isinstance(state.observed.backups, Unknown):
         message = f"still on etcd {accepted}: its EtcdBackups can't be read: {state.observed.backups.reason}"
@@ -205,10 +211,10 @@ def _of_volumes(state: ClusterState) -> Iterator[Blocker]:
             yield Blocker(f"resize {member}", BlockReason.VOLUME_REPLACEMENT_REQUIRED, f"{keeps}: {why}; {way}")
 
 
-def _of_quota(state: ClusterState, listed: Membership) -> Iterator[Blocker]:
+def _of_quota(state: ClusterState, membership: Membership) -> Iterator[Blocker]:
     """Report members that would get a quota below the size of the database."""
     for member in state.record.voters:
-        pod, size = state.observed.pods.get(member), too_large_database(state, listed, member)
+        pod, size = state.observed.pods.get(member), too_large_database(state, membership, member)
         if size is not None and pod is not None and state.changed_settings(pod):
             asked = quantity(tuning(state.spec_of(member)).quota)
             why = (
@@ -219,14 +225,14 @@ def _of_quota(state: ClusterState, listed: Membership) -> Iterator[Blocker]:
             yield Blocker(f"restart {member}", BlockReason.QUOTA, f"{why}; {way}")
 
 
-def _leaving(state: ClusterState, listed: Membership) -> str | None:
+def _leaving(state: ClusterState, membership: Membership) -> str | None:
     """Return the member that is being removed, or would be if there were a quorum."""
     record = state.record
     if record.removing is not None:
         return record.removing.member
     if len(record.voters) > state.spec.replicas:
-        return removal_candidate(state, listed)
-    if may_remove_dead(listed.size, len(listed.in_quorum)):
+        return removal_candidate(state, membership)
+    if may_remove_dead(membership.size, len(membership.in_quorum)):
         return None
     return next((name for name in record.voters if _is_due(state, name)), None)
 
@@ -236,8 +242,8 @@ def _is_due(state: ClusterState, member: str) -> bool:
     return lost is not None and lost.due(state.observed.at)
 
 
-def _of_nodes(state: ClusterState, listed: Membership, nodes: Unknown) -> Iterator[Blocker]:
-    silent = [name for name in state.record.voters if name not in listed.in_quorum and _runs(state, name)]
+def _of_nodes(state: ClusterState, membership: Membership, nodes: Unknown) -> Iterator[Blocker]:
+    silent = [name for name in state.record.voters if name not in membership.in_quorum and _runs(state, name)]
     if silent:
         message = f"{', '.join(silent)} may be on a lost node, but the operator can't read nodes: {nodes.reason}"
         yield Blocker(f"replace {silent[0]}", BlockReason.NODES_FORBIDDEN, message)

@@ -30,10 +30,10 @@ Measured: 1.10 to 1.21 s after a change that followed another one, 0.09 to 0.20 
 """
 
 
-def transfer_leadership(listed: Membership, target: str, reason: str) -> MoveLeader:
+def transfer_leadership(membership: Membership, target: str, reason: str) -> MoveLeader:
     """Return the step that transfers leadership to the voter `target`."""
     return MoveLeader(
-        target, listed.voters[target].id, f"{reason}: {target} takes over leadership from {listed.leader}"
+        target, membership.voters[target].id, f"{reason}: {target} takes over leadership from {membership.leader}"
     )
 
 

@@ -133,13 +133,13 @@ TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
 )
 
 
-def plan(seen: Observation, *, start_check: StartCheckImage, entropy: bytes) -> Plan:
-    """Return what to do now for the cluster in `seen`.
+def plan(observed: Observation, *, start_check: StartCheckImage, entropy: bytes) -> Plan:
+    """Return what to do now for the cluster in `observed`.
 
     `start_check` is the image of the start check. New names are derived from `entropy`, at least 16 random bytes. No
     step is planned from a read that failed.
     """
-    state = ClusterState(seen, start_check, entropy)
+    state = ClusterState(observed, start_check, entropy)
     for rule in ALONE:
         decision = rule(state)
         if decision is not None:

@@ -42,9 +42,9 @@ if TYPE_CHECKING:
 _RULES: tuple[Callable[[ClusterState], Plan | None], ...] = (apply_objects, write_secrets, enable_traffic, ensure_pods)
 
 
-def repair(seen: Observation, *, start_check: StartCheckImage, entropy: bytes) -> tuple[Step, ...]:
+def repair(observed: Observation, *, start_check: StartCheckImage, entropy: bytes) -> tuple[Step, ...]:
     """Return the steps that restore the observed cluster without a new record. The arguments are those of `plan`."""
-    state = ClusterState(seen, start_check, entropy)
+    state = ClusterState(observed, start_check, entropy)
     if not state.record.accepts_clients or state.spec.replicas == 0 or check_preconditions(state) is not None:
         return ()
     decisions = (rule(state) for rule in _RULES)

@@ -123,7 +123,7 @@ class ClusterState:
         if isinstance(members, Unknown):
             return None
         url = peer_url(self.identity, member, self.spec.tls)
-        return next((listed for listed in members.members if url in listed.peer_urls), None)
+        return next((entry for entry in members.members if url in entry.peer_urls), None)
 
     def fresh_names(self, count: int) -> tuple[str, ...]:
         """Return `count` member names that this cluster has never used."""
@@ -137,17 +137,17 @@ class ClusterState:
         return tuple(names)
 
     def _names_in_use(self) -> set[str]:
-        record, seen = self.record, self.observed
-        listed = () if isinstance(seen.etcd.members, Unknown) else seen.etcd.members.members
-        in_list = {member_of(self.identity, entry.peer_urls, self.spec.tls) for entry in listed}
+        record, observed = self.record, self.observed
+        entries = () if isinstance(observed.etcd.members, Unknown) else observed.etcd.members.members
+        in_list = {member_of(self.identity, entry.peer_urls, self.spec.tls) for entry in entries}
         return {
             *record.all_members,
             *(leaving.member for leaving in record.pending_cleanup),
             *(name for name in in_list if name is not None),
-            *seen.pods,
-            *seen.claims,
-            *seen.secrets,
-            *seen.services,
+            *observed.pods,
+            *observed.claims,
+            *observed.secrets,
+            *observed.services,
         }
 
 

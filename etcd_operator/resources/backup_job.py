@@ -88,10 +88,10 @@ def store_path(identity: Identity, backup: str) -> str:
 
 
 def backup_job(
-    seen: BackupObservation, cluster: Cluster, settings: BackupSettings, store: StoreSpec, agent: StartCheckImage
+    observed: BackupObservation, cluster: Cluster, settings: BackupSettings, store: StoreSpec, agent: StartCheckImage
 ) -> Json:
-    """Return the Job for the EtcdBackup in `seen`. `agent` is the operator's own image."""
-    identity, uid = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), seen.backup.meta.uid
+    """Return the Job for the EtcdBackup in `observed`. `agent` is the operator's own image."""
+    identity, uid = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), observed.backup.meta.uid
     labels = {
         "app.kubernetes.io/name": "etcd-backup",
         "app.kubernetes.io/managed-by": "etcd-operator",
@@ -101,7 +101,7 @@ def backup_job(
     owner = {
         "apiVersion": Kind.BACKUP.value.api_version,
         "kind": Kind.BACKUP.value.kind,
-        "name": seen.backup.meta.name,
+        "name": observed.backup.meta.name,
         "uid": uid,
         "controller": True,
         "blockOwnerDeletion": True,
@@ -110,13 +110,13 @@ def backup_job(
     final = {"action": "FailJob", "onExitCodes": {"containerName": SAVE, "operator": "In", "values": list(FINAL_CODES)}}
     others = [
         {"action": "FailJob", "onExitCodes": {"containerName": name, "operator": "NotIn", "values": [0]}}
-        for name in ((RESTORE, CHECK, PRUNE) if seen.spec.restore_test else (PRUNE,))
+        for name in ((RESTORE, CHECK, PRUNE) if observed.spec.restore_test else (PRUNE,))
     ]
     body: Json = {
         "apiVersion": Kind.JOB.value.api_version,
         "kind": Kind.JOB.value.kind,
         "metadata": {
-            "name": job_name(seen.backup.meta.name, uid),
+            "name": job_name(observed.backup.meta.name, uid),
             "namespace": identity.namespace,
             "labels": labels,
             "annotations": {STORE: settings.store_name, LOCATION: store.location},
@@ -127,7 +127,7 @@ def backup_job(
             "activeDeadlineSeconds": int(settings.timeout.total_seconds()),
             "ttlSecondsAfterFinished": KEPT_AFTER_END,
             "podFailurePolicy": {"rules": [evicted, final, *others]},
-            "template": {"metadata": {"labels": labels}, "spec": _pod(seen, cluster, settings, store, agent)},
+            "template": {"metadata": {"labels": labels}, "spec": _pod(observed, cluster, settings, store, agent)},
         },
     }
     body["metadata"]["annotations"][SPEC_HASH] = spec_hash(body)
@@ -135,11 +135,11 @@ def backup_job(
 
 
 def _pod(
-    seen: BackupObservation, cluster: Cluster, settings: BackupSettings, store: StoreSpec, agent: StartCheckImage
+    observed: BackupObservation, cluster: Cluster, settings: BackupSettings, store: StoreSpec, agent: StartCheckImage
 ) -> Json:
     identity, spec = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), cluster.spec
-    path = store_path(identity, seen.backup.meta.name)
-    save = [*_save(seen, cluster, settings), *([f"--prepare={_WORK}"] if seen.spec.restore_test else [])]
+    path = store_path(identity, observed.backup.meta.name)
+    save = [*_save(observed, cluster, settings), *([f"--prepare={_WORK}"] if observed.spec.restore_test else [])]
     check = ["check", path, _WORK, f"--timeout={duration_text(settings.timeout)}"]
     prune = ["prune", path.rpartition("/")[0], *_retention(settings)]
     recipients = (f"--recipient={key}" for key in store.recipients)
@@ -158,7 +158,7 @@ def _pod(
         "affinity": {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [_apart(identity)]}},
         "initContainers": [
             agent_of(SAVE, [*save, *recipients], mounts=[work, *_files(spec)]),
-            *(test if seen.spec.restore_test else ()),
+            *(test if observed.spec.restore_test else ()),
         ],
         "containers": [agent_of(PRUNE, prune, mounts=[work])],
         "volumes": list(_volumes(identity, spec, settings, store)),
@@ -170,12 +170,12 @@ def _apart(identity: Identity) -> Json:
     return {"weight": 100, "podAffinityTerm": {"labelSelector": members, "topologyKey": "kubernetes.io/hostname"}}
 
 
-def _save(seen: BackupObservation, cluster: Cluster, settings: BackupSettings) -> Iterator[str]:
+def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSettings) -> Iterator[str]:
     identity = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)
     tls = cluster.spec.tls.client
     scheme = "http" if tls is ClientTLS.OFF else "https"
     members = (f"{scheme}://{member_host(identity, name)}:{CLIENT_PORT}" for name in cluster.record.voters)
-    yield from ("save", f"{identity.namespace}/{identity.name}", f"--name={seen.backup.meta.name}")
+    yield from ("save", f"{identity.namespace}/{identity.name}", f"--name={observed.backup.meta.name}")
     yield f"--uid={identity.uid}"
     if cluster.record.restore is not None:
         # An empty cluster doesn't continue the data of those that it replaces.
@@ -183,16 +183,16 @@ def _save(seen: BackupObservation, cluster: Cluster, settings: BackupSettings) -
         yield f"--restored-from={cluster.record.restore.path}"
     yield f"--endpoints={','.join(members)}"
     yield f"--timeout={duration_text(settings.timeout)}"
-    yield f"--context={json.dumps({'spec': seen.cluster_spec}, separators=(',', ':'))}"
+    yield f"--context={json.dumps({'spec': observed.cluster_spec}, separators=(',', ':'))}"
     if tls is not ClientTLS.OFF:
         yield f"--cacert={_TLS}/{CA_BUNDLE}"
     if tls is ClientTLS.MUTUAL:
         yield from (f"--cert={_TLS}/{CERTIFICATE}", f"--key={_TLS}/{KEY}")
-    if seen.backup.slot is None:
+    if observed.backup.slot is None:
         # A user who creates an EtcdBackup again, as a Helm hook does, wants a new backup. The agent never replaces one.
-        yield f"--request-id={seen.backup.meta.uid}"
-    if not seen.backup.scheduled:
-        yield f"--keep={seen.spec.ttl or 'forever'}"
+        yield f"--request-id={observed.backup.meta.uid}"
+    if not observed.backup.scheduled:
+        yield f"--keep={observed.spec.ttl or 'forever'}"
 
 
 def _retention(settings: BackupSettings) -> list[str]:

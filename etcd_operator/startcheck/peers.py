@@ -212,10 +212,10 @@ class _Peer:
             return False
         return True
 
-    def _kind(self, listed: Sequence[_Listed]) -> PeerAnswer:
-        if not any(member.started for member in listed):
+    def _kind(self, entries: Sequence[_Listed]) -> PeerAnswer:
+        if not any(member.started for member in entries):
             return PeerAnswer.BOOTSTRAPPING
-        ours = [member for member in listed if self._question.peer_url in member.peer_urls]
+        ours = [member for member in entries if self._question.peer_url in member.peer_urls]
         if not ours:
             return PeerAnswer.ABSENT
         return PeerAnswer.STARTED if any(member.started for member in ours) else PeerAnswer.UNCONFIRMED

@@ -37,26 +37,30 @@ _LASTING = frozenset(
 """Fields that stay in the status although the Pod that reported them is gone."""
 
 
-def build_backup_status(seen: BackupObservation, plan: BackupPlan, blocked: tuple[Blocker, ...]) -> Json:
+def build_backup_status(observed: BackupObservation, plan: BackupPlan, blocked: tuple[Blocker, ...]) -> Json:
     """Return the new status. A backup that has ended keeps its status."""
-    if seen.backup.finished:
-        return seen.status
+    if observed.backup.finished:
+        return observed.status
     message = blocked[0].message if blocked else plan.message
     # The next one in the schedule takes the place of one that waits, so one without a Job must not seem to run.
-    refused = plan.phase is BackupPhase.SAVING and seen.job is None and blocked
+    refused = plan.phase is BackupPhase.SAVING and observed.job is None and blocked
     phase = BackupPhase.WAITING if refused else plan.phase
-    cluster = seen.cluster
-    status: Json = {key: value for key, value in seen.status.items() if key in _LASTING}
+    cluster = observed.cluster
+    status: Json = {key: value for key, value in observed.status.items() if key in _LASTING}
     if plan.phase is BackupPhase.SAVING and cluster is not None and cluster.spec.backup is not None:
         status |= {"storeName": cluster.spec.backup.store_name, "clusterUID": cluster.meta.uid}
     status |= {"phase": str(phase), "message": message}
-    if seen.job is not None:
-        status |= {"storeName": seen.job.store, "location": seen.job.location, "clusterUID": seen.job.cluster_uid}
-        status |= {} if seen.job.manifest is None or phase is BackupPhase.FAILED else _saved(seen.job.manifest)
-        status |= {"restoreTest": _restore_test(seen, seen.job)} if plan.has_result else {}
+    if observed.job is not None:
+        status |= {
+            "storeName": observed.job.store,
+            "location": observed.job.location,
+            "clusterUID": observed.job.cluster_uid,
+        }
+        status |= {} if observed.job.manifest is None or phase is BackupPhase.FAILED else _saved(observed.job.manifest)
+        status |= {"restoreTest": _restore_test(observed, observed.job)} if plan.has_result else {}
     if phase is BackupPhase.COMPLETE and "restoreTest" not in status:
         status["restoreTest"] = {"result": str(RestoreResult.UNTESTED), "message": message}
-    status["conditions"] = _conditions(seen, phase, status, message)
+    status["conditions"] = _conditions(observed, phase, status, message)
     return {key: value for key, value in status.items() if value != ""}
 
 
@@ -72,11 +76,11 @@ def _saved(manifest: Json) -> Json:
     }
 
 
-def _restore_test(seen: BackupObservation, job: BackupJob) -> Json:
-    if not seen.spec.restore_test:
+def _restore_test(observed: BackupObservation, job: BackupJob) -> Json:
+    if not observed.spec.restore_test:
         return {"result": str(RestoreResult.OFF)}
     if job.test is None:
-        instead = "; the next scheduled backup will be tested instead" if seen.backup.scheduled else ""
+        instead = "; the next scheduled backup will be tested instead" if observed.backup.scheduled else ""
         return {"result": str(RestoreResult.UNTESTED), "message": f"{job.error or LOST}{instead}"}
     result = RestoreResult.PASSED if job.test["passed"] else RestoreResult.FAILED
     test = {"result": str(result), "message": job.test["message"], "time": job.test["testedAt"]}
@@ -97,24 +101,24 @@ def _seconds(seconds: float) -> str:
     return duration_text(timedelta(seconds=max(1, round(seconds))))
 
 
-def _conditions(seen: BackupObservation, phase: BackupPhase, status: Json, message: str) -> list[Json]:
+def _conditions(observed: BackupObservation, phase: BackupPhase, status: Json, message: str) -> list[Json]:
     result = status.get("restoreTest", {}).get("result", RestoreResult.UNTESTED)
     tested = {RestoreResult.PASSED: "True", RestoreResult.FAILED: "False"}.get(result, "Unknown")
     findings = {
         COMPLETE: ("True" if phase is BackupPhase.COMPLETE else "False", str(phase), message),
         RESTORABLE: (tested, str(result), status.get("restoreTest", {}).get("message", "")),
     }
-    old = {condition["type"]: condition for condition in seen.status.get("conditions", ())}
+    old = {condition["type"]: condition for condition in observed.status.get("conditions", ())}
     return [
         {
             "type": kind,
             "status": found,
             "reason": reason,
             "message": text,
-            "observedGeneration": seen.generation,
+            "observedGeneration": observed.generation,
             "lastTransitionTime": old[kind]["lastTransitionTime"]
             if old.get(kind, {}).get("status") == found
-            else timestamp(seen.at),
+            else timestamp(observed.at),
         }
         for kind, (found, reason, text) in findings.items()
     ]

@@ -44,19 +44,19 @@ class BackupHealth:
         }
 
 
-def backup_health(seen: Observation) -> BackupHealth:
+def backup_health(observed: Observation) -> BackupHealth:
     """Judge the cluster's backups."""
-    settings, backups = seen.cluster.spec.backup, seen.backups
+    settings, backups = observed.cluster.spec.backup, observed.backups
     if settings is None:
         message = "spec.backup is not set: a lost cluster can't be restored"
         return BackupHealth(None, None, healthy=False, reason=Reason.NO_BACKUP_SETTINGS, message=message)
     if isinstance(backups, Unknown):
         message = f"EtcdBackups can't be read: {backups.reason}"
         return BackupHealth(None, None, healthy=None, reason=Reason.BACKUPS_UNREADABLE, message=message)
-    backups = tuple(each for each in backups if each.saved_at is None or each.saved_at < seen.at + CLOCK_TOLERANCE)
+    backups = tuple(each for each in backups if each.saved_at is None or each.saved_at < observed.at + CLOCK_TOLERANCE)
     last = _newest(backup for backup in backups if backup.phase is BackupPhase.COMPLETE)
     last_tested = _newest(backup for backup in backups if backup.tested)
-    problem = next(_problems(seen, settings, backups), None)
+    problem = next(_problems(observed, settings, backups), None)
     if problem is None:
         return BackupHealth(
             last, last_tested, healthy=True, reason=Reason.BACKED_UP, message=_message(last, last_tested)
@@ -64,10 +64,12 @@ def backup_health(seen: Observation) -> BackupHealth:
     return BackupHealth(last, last_tested, healthy=False, reason=problem[0], message=problem[1])
 
 
-def _problems(seen: Observation, settings: BackupSettings, backups: tuple[Backup, ...]) -> Iterator[tuple[Reason, str]]:
+def _problems(
+    observed: Observation, settings: BackupSettings, backups: tuple[Backup, ...]
+) -> Iterator[tuple[Reason, str]]:
     """Yield what is wrong with the backups, the most important problem first."""
     try:
-        due = _due(seen, settings)
+        due = _due(observed, settings)
     except ScheduleError as error:
         yield Reason.INVALID_SCHEDULE, str(error)
         return
@@ -82,11 +84,11 @@ def _problems(seen: Observation, settings: BackupSettings, backups: tuple[Backup
         message = f"the last backup is from {timestamp(last.saved_at)}, and one was due at {timestamp(due)}"
         yield Reason.BACKUP_OVERDUE, message + _reason(settings, backups)
     if settings.restore_test is not RestoreTests.NEVER:
-        yield from _test_problems(seen, backups, due)
+        yield from _test_problems(observed, backups, due)
 
 
 def _test_problems(
-    seen: Observation, backups: tuple[Backup, ...], due: datetime | None
+    observed: Observation, backups: tuple[Backup, ...], due: datetime | None
 ) -> Iterator[tuple[Reason, str]]:
     expected = sorted((each for each in backups if each.untested or each.tested is not None), key=_saved)
     if len(expected) > 1 and all(each.untested for each in expected[-2:]):
@@ -97,8 +99,8 @@ def _test_problems(
     if judged is None or judged.saved_at is None:
         yield Reason.NOT_TESTED, "no backup has had a restore test yet"
         return
-    oldest = min(seen.at - TESTED_WITHIN, due or seen.at)
-    if judged.saved_at < oldest and seen.cluster.spec.replicas:
+    oldest = min(observed.at - TESTED_WITHIN, due or observed.at)
+    if judged.saved_at < oldest and observed.cluster.spec.replicas:
         yield Reason.NOT_TESTED, f"the last backup with a restore test is from {timestamp(judged.saved_at)}"
 
 
@@ -110,7 +112,7 @@ def _reason(settings: BackupSettings, backups: tuple[Backup, ...]) -> str:
     return next((f": {each.meta.name}: {each.message}" for each in unfinished), "")
 
 
-def _due(seen: Observation, settings: BackupSettings) -> datetime | None:
+def _due(observed: Observation, settings: BackupSettings) -> datetime | None:
     """Return the time since which there should be a backup.
 
     That is the last slot that has had enough time. None without a schedule, and for a hibernated cluster, whose data
@@ -118,8 +120,8 @@ def _due(seen: Observation, settings: BackupSettings) -> datetime | None:
     """
     if settings.schedule is None:
         return None
-    slot = latest_slot(settings.schedule, settings.time_zone, seen.at - settings.timeout - LONGEST_SPREAD)
-    return slot if seen.cluster.spec.replicas else None
+    slot = latest_slot(settings.schedule, settings.time_zone, observed.at - settings.timeout - LONGEST_SPREAD)
+    return slot if observed.cluster.spec.replicas else None
 
 
 def _newest(backups: Iterable[Backup]) -> Backup | None:

@@ -35,41 +35,43 @@ class _Finding:
     message: str
 
 
-def conditions(seen: Observation, plan: Plan, state: Health, blocked: tuple[Blocker, ...]) -> list[Json]:
+def conditions(observed: Observation, plan: Plan, state: Health, blocked: tuple[Blocker, ...]) -> list[Json]:
     """Return all conditions. The transition time changes only with the status of a condition."""
-    old = {condition["type"]: condition for condition in seen.cluster.status.get("conditions", ())}
+    old = {condition["type"]: condition for condition in observed.cluster.status.get("conditions", ())}
     findings = (
-        _available(seen, plan, state),
-        _has_quorum(seen, plan, state),
+        _available(observed, plan, state),
+        _has_quorum(observed, plan, state),
         _progressing(plan),
-        _degraded(seen, plan, state),
-        _blocked(seen, blocked),
-        _node_loss_recovery(seen),
-        _backup_healthy(seen),
+        _degraded(observed, plan, state),
+        _blocked(observed, blocked),
+        _node_loss_recovery(observed),
+        _backup_healthy(observed),
     )
-    return [_condition(finding, old.get(finding.type, {}), seen) for finding in findings]
+    return [_condition(finding, old.get(finding.type, {}), observed) for finding in findings]
 
 
-def _condition(finding: _Finding, old: Json, seen: Observation) -> Json:
+def _condition(finding: _Finding, old: Json, observed: Observation) -> Json:
     return {
         "type": str(finding.type),
         "status": finding.status,
         "reason": str(finding.reason),
         "message": finding.message,
-        "observedGeneration": seen.cluster.generation,
-        "lastTransitionTime": old["lastTransitionTime"] if old.get("status") == finding.status else timestamp(seen.at),
+        "observedGeneration": observed.cluster.generation,
+        "lastTransitionTime": old["lastTransitionTime"]
+        if old.get("status") == finding.status
+        else timestamp(observed.at),
     }
 
 
-def _available(seen: Observation, plan: Plan, state: Health) -> _Finding:
+def _available(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.AVAILABLE
-    if is_hibernated(seen, state):
+    if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
     if not plan.record.accepts_clients:
         return _Finding(kind, FALSE, *_not_started(plan))
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
-    return _Finding(kind, *_served(seen, state))
+    return _Finding(kind, *_served(observed, state))
 
 
 def _not_started(plan: Plan) -> tuple[Reason, str]:
@@ -84,13 +86,13 @@ def is_restoring(plan: Plan) -> bool:
     return not plan.record.accepts_clients and (plan.record.restore is not None or plan.action is Action.FIND_BACKUP)
 
 
-def _served(seen: Observation, state: Health) -> tuple[str, Reason, str]:
+def _served(observed: Observation, state: Health) -> tuple[str, Reason, str]:
     """Return whether applications are served, for a cluster whose members respond."""
     if not state.has_quorum:
         return FALSE, Reason.NO_QUORUM, _counted(state)
-    if not any(pod.receives_traffic and pod.ready for pod in seen.pods.values()):
+    if not any(pod.receives_traffic and pod.ready for pod in observed.pods.values()):
         return FALSE, Reason.NO_READY_MEMBER, "the client Service has no ready member yet"
-    if NO_SPACE in seen.etcd.alarms:
+    if NO_SPACE in observed.etcd.alarms:
         return FALSE, Reason.ALARM, f"{_raised(NO_SPACE)}: it accepts only reads and deletions"
     return TRUE, Reason.SERVING, "a quorum is healthy, and the client Service has ready members"
 
@@ -99,9 +101,9 @@ def _raised(*raised: str) -> str:
     return f"etcd has raised the alarm {', '.join(raised)}"
 
 
-def _has_quorum(seen: Observation, plan: Plan, state: Health) -> _Finding:
+def _has_quorum(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.HAS_QUORUM
-    if is_hibernated(seen, state):
+    if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
     if not plan.record.accepts_clients:
         return _Finding(kind, FALSE, *_not_started(plan))
@@ -124,27 +126,29 @@ def _progressing(plan: Plan) -> _Finding:
     return _Finding(kind, FALSE, Reason.STABLE, "nothing is being changed")
 
 
-def _degraded(seen: Observation, plan: Plan, state: Health) -> _Finding:
+def _degraded(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.DEGRADED
-    if is_hibernated(seen, state):
+    if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
-    if not seen.cluster.record.accepts_clients:
+    if not observed.cluster.record.accepts_clients:
         return _Finding(kind, FALSE, *_not_started(plan))
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
-    found = degraded_reason(seen, state)
+    found = degraded_reason(observed, state)
     if found is None:
         return _Finding(kind, FALSE, Reason.ALL_HEALTHY, "every member is healthy")
     return _Finding(kind, TRUE, *found)
 
 
-def degraded_reason(seen: Observation, state: Health) -> tuple[Reason, str] | None:
+def degraded_reason(observed: Observation, state: Health) -> tuple[Reason, str] | None:
     """Return what is wrong with a cluster that has a quorum; None if nothing is."""
-    joining, asked = seen.cluster.record.joining, seen.cluster.spec.replicas
-    unhealthy = [name for name, _ in members(seen) if name not in joining and member_phase(seen, name)[0] != "Healthy"]
+    joining, asked = observed.cluster.record.joining, observed.cluster.spec.replicas
+    unhealthy = [
+        name for name, _ in members(observed) if name not in joining and member_phase(observed, name)[0] != "Healthy"
+    ]
     if unhealthy:
         return Reason.SOME_UNHEALTHY, f"not healthy: {', '.join(sorted(unhealthy))}"
-    if raised := seen.etcd.alarms:
+    if raised := observed.etcd.alarms:
         return Reason.ALARM, _raised(*raised)
     if state.voters < asked and state.failure_tolerance == 0:
         return (
@@ -154,7 +158,7 @@ def degraded_reason(seen: Observation, state: Health) -> tuple[Reason, str] | No
     return None
 
 
-def _blocked(seen: Observation, blocked: tuple[Blocker, ...]) -> _Finding:
+def _blocked(observed: Observation, blocked: tuple[Blocker, ...]) -> _Finding:
     kind = ConditionType.BLOCKED
     if blocked:
         first, more = blocked[0], len(blocked) - 1
@@ -162,30 +166,30 @@ def _blocked(seen: Observation, blocked: tuple[Blocker, ...]) -> _Finding:
             f" (and {more} more, see status.plan.blocked)" if more else ""
         )
         return _Finding(kind, TRUE, first.reason, message)
-    left_alone = "".join(f"; objects {whose}: {', '.join(kept)}" for whose, kept in _unowned(seen).items() if kept)
+    left_alone = "".join(f"; objects {whose}: {', '.join(kept)}" for whose, kept in _unowned(observed).items() if kept)
     return _Finding(kind, FALSE, Reason.NOT_BLOCKED, f"nothing is blocked{left_alone}")
 
 
-def _backup_healthy(seen: Observation) -> _Finding:
-    found = backup_health(seen)
+def _backup_healthy(observed: Observation) -> _Finding:
+    found = backup_health(observed)
     status = {None: UNKNOWN, True: TRUE, False: FALSE}[found.healthy]
     return _Finding(ConditionType.BACKUP_HEALTHY, status, found.reason, found.message)
 
 
-def _unowned(seen: Observation) -> dict[str, list[str]]:
+def _unowned(observed: Observation) -> dict[str, list[str]]:
     """Return objects with the cluster's name that don't belong to it, by owner."""
     earlier, conflicting = list[str](), list[str]()
-    for unowned in seen.unowned:
-        ours = unowned.cluster_uid in {"", seen.cluster.meta.uid}
+    for unowned in observed.unowned:
+        ours = unowned.cluster_uid in {"", observed.cluster.meta.uid}
         (conflicting if ours else earlier).append(f"{unowned.kind} {unowned.name}")
     return {"of an earlier cluster": earlier, "not owned by this one": conflicting}
 
 
-def _node_loss_recovery(seen: Observation) -> _Finding:
+def _node_loss_recovery(observed: Observation) -> _Finding:
     kind = ConditionType.NODE_LOSS_RECOVERY
-    if isinstance(seen.nodes, Unknown):
-        message = f"the operator can't read nodes, so members on lost nodes aren't replaced: {seen.nodes.reason}"
+    if isinstance(observed.nodes, Unknown):
+        message = f"the operator can't read nodes, so members on lost nodes aren't replaced: {observed.nodes.reason}"
         return _Finding(kind, FALSE, Reason.NODES_FORBIDDEN, message)
-    delay = duration_text(seen.cluster.spec.recovery.replace_after)
+    delay = duration_text(observed.cluster.spec.recovery.replace_after)
     message = f"members are replaced after their node has been unavailable for {delay}"
     return _Finding(kind, TRUE, Reason.ENABLED, message)

@@ -38,45 +38,45 @@ if TYPE_CHECKING:
     from etcd_operator.status.last_known import LastKnownState
 
 
-def build(seen: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], memory: LastKnownState) -> Json:
+def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], memory: LastKnownState) -> Json:
     """Return the whole status; equal to the current one if nothing has changed.
 
     `blocked` has the blockers of the plan and the steps that were rejected. `memory` has the last known revisions,
     which are shown while there is no quorum.
     """
-    cluster, record, state = seen.cluster, plan.record, health(seen)
+    cluster, record, state = observed.cluster, plan.record, health(observed)
     identity = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)
     saved = "lastKnownRevision" in cluster.status and state.has_quorum is None
-    lost = record.accepts_clients and not is_hibernated(seen, state) and (state.has_quorum is False or saved)
-    entries = [_member(seen, name, listed) for name, listed in members(seen)]
+    lost = record.accepts_clients and not is_hibernated(observed, state) and (state.has_quorum is False or saved)
+    entries = [_member(observed, name, entry) for name, entry in members(observed)]
     if lost:
         entries = [_with_last_revision(entry, cluster.status, memory) for entry in entries]
     leader = next((entry["name"] for entry in entries if entry.get("leader")), None)
-    phase = _phase(seen, plan, state)
+    phase = _phase(observed, plan, state)
     status: Json = {
         "observedGeneration": cluster.generation,
         "replicas": sum(1 for entry in entries if "role" in entry or entry["name"] not in record.joining),
         "readyReplicas": state.healthy,
         "ready": f"{state.healthy}/{cluster.spec.replicas}",
         "selector": f"{CLUSTER_UID}={cluster.meta.uid},{SERVING}={TRUE}",
-        "version": _version(seen),
+        "version": _version(observed),
         "clusterID": hex_id(record.cluster_id) if record.cluster_id is not None and record.accepts_clients else None,
         "restore": restore_status(record),
         "leader": leader,
         "endpoints": cluster_endpoint(identity, cluster.spec.tls),
         "clientService": identity.client_service,
         "clientSecret": identity.client_secret,
-        "whenDeleted": _when_deleted(seen),
-        "largestVolume": quantity(max(volumes)) if (volumes := _volumes(seen, record)) else None,
-        "defaultedSettings": _defaulted_settings(seen, record),
-        "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(seen)] or None,
-        "backup": backup_health(seen).to_json() or None,
+        "whenDeleted": _when_deleted(observed),
+        "largestVolume": quantity(max(volumes)) if (volumes := _volumes(observed, record)) else None,
+        "defaultedSettings": _defaulted_settings(observed, record),
+        "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(observed)] or None,
+        "backup": backup_health(observed).to_json() or None,
         "lastKnownRevision": of_all(memory, cluster.status) if lost else None,
         "membership": membership_status(record),
         "members": entries,
         "phase": str(phase),
-        "plan": _plan(cluster.status.get("plan", {}), plan, blocked, at=seen.at),
-        "conditions": conditions(seen, plan, state, blocked),
+        "plan": _plan(cluster.status.get("plan", {}), plan, blocked, at=observed.at),
+        "conditions": conditions(observed, plan, state, blocked),
     }
     return {key: value for key, value in status.items() if value is not None}
 
@@ -100,37 +100,37 @@ def patch(old: Json, new: Json) -> Json:
     return changes
 
 
-def _member(seen: Observation, name: str, listed: Member | None) -> Json:
-    view = seen.etcd.views.get(name)
+def _member(observed: Observation, name: str, entry: Member | None) -> Json:
+    view = observed.etcd.views.get(name)
     status = None if view is None or isinstance(view.status, Unknown) else view.status
-    phase, message = member_phase(seen, name)
+    phase, message = member_phase(observed, name)
     member: Json = {"name": name, "phase": phase}
-    if listed is not None:
-        member |= {"id": hex_id(listed.id), "role": "Learner" if listed.is_learner else "Voter"}
+    if entry is not None:
+        member |= {"id": hex_id(entry.id), "role": "Learner" if entry.is_learner else "Voter"}
     if status is not None:
         member |= {"version": status.version, "leader": status.leader_id == status.member_id}
-    if node := _node_of(seen, name):
+    if node := _node_of(observed, name):
         member["node"] = node
     if message:
         member["message"] = message
     return member
 
 
-def _node_of(seen: Observation, name: str) -> str | None:
+def _node_of(observed: Observation, name: str) -> str | None:
     """Return the node where the member's etcd runs, or may still run because its Pod was deleted by force.
 
     In a hibernated cluster, None once the kubelet has reported that etcd has stopped.
     """
-    pod = seen.pods.get(name)
-    if pod is not None and pod.meta.deleting and pod.etcd_just_exited and not seen.cluster.spec.replicas:
+    pod = observed.pods.get(name)
+    if pod is not None and pod.meta.deleting and pod.etcd_just_exited and not observed.cluster.spec.replicas:
         return None
-    return (pod.node if pod is not None else None) or seen.cluster.last_nodes.get(name)
+    return (pod.node if pod is not None else None) or observed.cluster.last_nodes.get(name)
 
 
-def _version(seen: Observation) -> str | None:
+def _version(observed: Observation) -> str | None:
     """Return the lowest version that a member runs, or the last known one."""
-    running = [view.status.version for view in seen.etcd.views.values() if not isinstance(view.status, Unknown)]
-    last: str | None = seen.cluster.status.get("version")
+    running = [view.status.version for view in observed.etcd.views.values() if not isinstance(view.status, Unknown)]
+    last: str | None = observed.cluster.status.get("version")
     return min(running, key=_numbers, default=last)
 
 
@@ -138,24 +138,24 @@ def _numbers(version: str) -> list[int]:
     return [int(number) for number in re.findall(r"\d+", version)]
 
 
-def _when_deleted(seen: Observation) -> WhenDeleted | None:
+def _when_deleted(observed: Observation) -> WhenDeleted | None:
     """Return what Kubernetes will do with the claims as they are now."""
-    if not seen.claims:
+    if not observed.claims:
         return None
-    owned = all(claim.meta.owner == seen.cluster.meta.uid for claim in seen.claims.values())
+    owned = all(claim.meta.owner == observed.cluster.meta.uid for claim in observed.claims.values())
     return WhenDeleted.DELETE if owned else WhenDeleted.RETAIN
 
 
-def _volumes(seen: Observation, record: MembershipRecord) -> list[int]:
+def _volumes(observed: Observation, record: MembershipRecord) -> list[int]:
     """Return the sizes of the members' volumes in bytes."""
-    claims = (seen.claims.get(name) for name in record.voters)
+    claims = (observed.claims.get(name) for name in record.voters)
     return [claim.capacity for claim in claims if claim is not None and claim.capacity is not None]
 
 
-def _defaulted_settings(seen: Observation, record: MembershipRecord) -> list[Json]:
+def _defaulted_settings(observed: Observation, record: MembershipRecord) -> list[Json]:
     """Return the settings that the operator chose, for the current version and the smallest volume."""
-    spec = seen.cluster.spec
-    storage = replace(spec.storage, volume_bytes=min(_volumes(seen, record), default=None))
+    spec = observed.cluster.spec
+    storage = replace(spec.storage, volume_bytes=min(_volumes(observed, record), default=None))
     in_force = replace(spec, version=record.target_version or spec.version, storage=storage)
     return [
         {"setting": choice.setting, "value": choice.value, "message": choice.message}
@@ -163,26 +163,26 @@ def _defaulted_settings(seen: Observation, record: MembershipRecord) -> list[Jso
     ]
 
 
-def _phase(seen: Observation, plan: Plan, state: Health) -> str:
-    cluster = seen.cluster
+def _phase(observed: Observation, plan: Plan, state: Health) -> str:
+    cluster = observed.cluster
     if cluster.meta.deleting:
         return Phase.DELETING
     if cluster.spec.paused:
         return Phase.PAUSED
-    if is_hibernated(seen, state):
+    if is_hibernated(observed, state):
         return Phase.HIBERNATED
     if is_restoring(plan):
-        done = (pod.downloaded for pod in seen.restore_pods.values() if pod.downloaded is not None)
+        done = (pod.downloaded for pod in observed.restore_pods.values() if pod.downloaded is not None)
         return " ".join((Phase.RESTORING, *(f"{percent}%" for percent in done)))
-    return _by_quorum(seen, state) if cluster.record.accepts_clients else Phase.CREATING
+    return _by_quorum(observed, state) if cluster.record.accepts_clients else Phase.CREATING
 
 
-def _by_quorum(seen: Observation, state: Health) -> Phase:
+def _by_quorum(observed: Observation, state: Health) -> Phase:
     if state.has_quorum is None:
         return Phase.UNKNOWN
     if not state.has_quorum:
         return Phase.NO_QUORUM
-    return Phase.RUNNING if degraded_reason(seen, state) is None else Phase.DEGRADED
+    return Phase.RUNNING if degraded_reason(observed, state) is None else Phase.DEGRADED
 
 
 def _plan(old: Json, plan: Plan, blocked: tuple[Blocker, ...], *, at: datetime) -> Json:

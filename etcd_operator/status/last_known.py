@@ -104,17 +104,17 @@ class LastKnownState:
     highest: KnownRevision | None = None
     _cluster: str = ""
 
-    def learn(self, seen: Observation) -> None:
+    def learn(self, observed: Observation) -> None:
         """Save what members report now. Data of an earlier cluster with the same name is dropped."""
-        cluster = seen.cluster.meta.uid
+        cluster = observed.cluster.meta.uid
         if cluster != self._cluster:
             self._cluster, self.last, self.highest = cluster, {}, None
-        for name, view in seen.etcd.views.items():
+        for name, view in observed.etcd.views.items():
             if isinstance(view.status, Unknown):
                 continue
             found = self.last.get(name)
             if found is None or found.revision != view.status.revision or view.healthy:
-                self.last[name] = found = KnownRevision(name, view.status.revision, seen.at)
+                self.last[name] = found = KnownRevision(name, view.status.revision, observed.at)
             if self.highest is None or found.revision > self.highest.revision:
                 self.highest = found
         self.highest = self.ever.learn(cluster, self.highest)

@@ -27,23 +27,23 @@ class StatusWarning:
     message: str
 
 
-def warnings(seen: Observation) -> tuple[StatusWarning, ...]:
+def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
     """Return everything that a user should change although the cluster runs."""
     found = {
-        WarningReason.MEMORY_LIMIT_TOO_LOW: memory_warning(seen.cluster.spec),
-        WarningReason.UNEVEN_SPREAD: _spread_warning(seen),
-        WarningReason.RESTORE_IGNORED: _ignored_restore(seen),
-        WarningReason.CLIENT_USER_MISSING: _missing_user(seen),
+        WarningReason.MEMORY_LIMIT_TOO_LOW: memory_warning(observed.cluster.spec),
+        WarningReason.UNEVEN_SPREAD: _spread_warning(observed),
+        WarningReason.RESTORE_IGNORED: _ignored_restore(observed),
+        WarningReason.CLIENT_USER_MISSING: _missing_user(observed),
     }
     return tuple(StatusWarning(reason, message) for reason, message in found.items() if message is not None)
 
 
-def _ignored_restore(seen: Observation) -> str | None:
+def _ignored_restore(observed: Observation) -> str | None:
     """Return that the cluster didn't start with the requested backup; None if it did, or if it may start empty."""
-    wanted, record = seen.cluster.spec.bootstrap.restore, seen.cluster.record
+    wanted, record = observed.cluster.spec.bootstrap.restore, observed.cluster.record
     if wanted is None or not record.accepts_clients:
         return None
-    path = wanted.path or f"{seen.cluster.namespace}/{seen.cluster.meta.name}"
+    path = wanted.path or f"{observed.cluster.namespace}/{observed.cluster.meta.name}"
     way = "to restore it and lose all later writes, delete this EtcdCluster and create it again"
     if record.restore is None:
         if wanted.if_missing is IfMissing.START_EMPTY:
@@ -54,8 +54,8 @@ def _ignored_restore(seen: Observation) -> str | None:
     return f"the cluster has started from {record.restore.path}, not from {path}: {way}"
 
 
-def _missing_user(seen: Observation) -> str | None:
-    restore = seen.cluster.record.restore
+def _missing_user(observed: Observation) -> str | None:
+    restore = observed.cluster.record.restore
     if restore is None or not restore.missing_user:
         return None
     user = restore.missing_user
@@ -65,13 +65,13 @@ def _missing_user(seen: Observation) -> str | None:
     )
 
 
-def _spread_warning(seen: Observation) -> str | None:
+def _spread_warning(observed: Observation) -> str | None:
     """Return which node or zone would cost the quorum if members could be spread better; None if none would."""
-    pod, voters = seen.cluster.spec.pod, seen.cluster.record.voters
-    if isinstance(seen.nodes, Unknown) or not pod.is_spread_by_operator:
+    pod, voters = observed.cluster.spec.pod, observed.cluster.record.voters
+    if isinstance(observed.nodes, Unknown) or not pod.is_spread_by_operator:
         return None
-    usable = [node for node in (*seen.nodes.values(), *seen.other_nodes) if _can_run_members(node, pod)]
-    nodes, zones = places_of(voters, seen.pods, seen.nodes)
+    usable = [node for node in (*observed.nodes.values(), *observed.other_nodes) if _can_run_members(node, pod)]
+    nodes, zones = places_of(voters, observed.pods, observed.nodes)
     for kind, places, free in (
         ("on node", nodes, {node.name for node in usable}),
         ("in zone", zones, {node.zone for node in usable} - {""}),

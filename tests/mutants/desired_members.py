@@ -99,7 +99,7 @@ LOSS = mutations(
     ),
     (
         "the node of a missing Pod is the one where it ran last",
-        "(pod.node if pod is not None else None) or seen.cluster.last_nodes.get(member)",
+        "(pod.node if pod is not None else None) or observed.cluster.last_nodes.get(member)",
         "pod.node if pod is not None else None",
     ),
     ("a member whose volume is gone is lost", "    elif claim.lost:", "    elif claim.lost and claim.problem:"),
@@ -120,13 +120,13 @@ LOSS = mutations(
     ),
     (
         "a member that reports its own ID has its own data",
-        "if view is None or listed is None or isinstance(view.status, Unknown) or view.status.member_id == listed.id:",
-        "if view is None or listed is None or isinstance(view.status, Unknown):",
+        ("if view is None or entry is None or isinstance(view.status, Unknown) or view.status.member_id == entry.id:"),
+        "if view is None or entry is None or isinstance(view.status, Unknown):",
     ),
     (
         "no node is lost if nodes can't be read",
-        " or isinstance(seen.nodes, Unknown) else seen.nodes.get(name)",
-        " else seen.nodes.get(name)",
+        " or isinstance(observed.nodes, Unknown) else observed.nodes.get(name)",
+        " else observed.nodes.get(name)",
     ),
     ("a ready node is not lost", "if node is None or node.ready:", "if node is None:"),
     (
@@ -162,8 +162,8 @@ PLACEMENT = mutations(
     ("a member that is being removed counts as leaving", "(removing is not None and removing.member == name) or ", ""),
     (
         "no node has the image if it is always pulled",
-        "isinstance(seen.nodes, Unknown) or spec.image.pull_policy ==",
-        "isinstance(seen.nodes, Unknown) or not spec.image.pull_policy ==",
+        "isinstance(observed.nodes, Unknown) or spec.image.pull_policy ==",
+        "isinstance(observed.nodes, Unknown) or not spec.image.pull_policy ==",
     ),
     (
         "a volume's unknown node does not have the image",
@@ -174,33 +174,33 @@ PLACEMENT = mutations(
     ("all possible nodes must have the image", "and all(image(spec)", "and any(image(spec)"),
     (
         "an unhealthy member is removed first",
-        "return not lost, lasts, name in listed.in_quorum, fit",
+        "return not lost, lasts, name in membership.in_quorum, fit",
         "return not lost, lasts, False, fit",
     ),
     (
         "a member whose claim is being deleted is removed before others",
-        "return not lost, lasts, name in listed.in_quorum, fit",
-        "return not lost, False, name in listed.in_quorum, fit",
+        "return not lost, lasts, name in membership.in_quorum, fit",
+        "return not lost, False, name in membership.in_quorum, fit",
     ),
     (
         "a member with an outdated volume is removed before others",
-        "in listed.in_quorum, fit, last",
-        "in listed.in_quorum, True, last",
+        "in membership.in_quorum, fit, last",
+        "in membership.in_quorum, True, last",
     ),
     ("members stay spread over zones", "-zones[place[0]], -nodes[place]", "0, -nodes[place]"),
     ("members stay spread over nodes", "-zones[place[0]], -nodes[place], leads", "-zones[place[0]], 0, leads"),
     ("the leader is removed last", "-nodes[place], leads, name", "-nodes[place], False, name"),
     (
         "a member is removed only if a quorum remains",
-        "return may_remove_healthy(listed.size, len(listed.remaining | {member}))",
+        "return may_remove_healthy(membership.size, len(membership.remaining | {member}))",
         "return True",
     ),
     (
         "a removed healthy member does not count toward the quorum",
-        "return may_remove_healthy(listed.size, len(listed.remaining | {member}))",
-        "return may_remove_dead(listed.size, len(listed.remaining | {member}))",
+        "return may_remove_healthy(membership.size, len(membership.remaining | {member}))",
+        "return may_remove_dead(membership.size, len(membership.remaining | {member}))",
     ),
-    ("leadership is not transferred to the leader itself", "        and name != listed.leader\n", ""),
+    ("leadership is not transferred to the leader itself", "        and name != membership.leader\n", ""),
     (
         "of members with outdated volumes the leader is removed last",
         "last = not claim_terminating(state, name), leads and not fit\n",
@@ -208,21 +208,21 @@ PLACEMENT = mutations(
     ),
     (
         "the new leader keeps its volume, so leadership moves only once",
-        "volume_replacement_reason(state, name) is None,\n            listed.applied",
-        "True,\n            listed.applied",
+        "volume_replacement_reason(state, name) is None,\n            membership.applied",
+        "True,\n            membership.applied",
     ),
     (
         "the new leader serves clients",
-        "if name in listed.statuses\n        and not listed.statuses[name].is_learner\n",
+        "if name in membership.statuses\n        and not membership.statuses[name].is_learner\n",
         "if True\n",
     ),
     (
         "the new leader is healthy",
-        "for name in sorted(listed.remaining)\n        if name in listed.statuses",
-        "for name in sorted(listed.voters)\n        if name in listed.statuses",
+        "for name in sorted(membership.remaining)\n        if name in membership.statuses",
+        "for name in sorted(membership.voters)\n        if name in membership.statuses",
     ),
-    ("the new leader knows that it is a voter", "        and not listed.statuses[name].is_learner\n", ""),
-    ("the new leader has caught up", "        and listed.caught_up(name)\n", ""),
+    ("the new leader knows that it is a voter", "        and not membership.statuses[name].is_learner\n", ""),
+    ("the new leader has caught up", "        and membership.caught_up(name)\n", ""),
     ("the new leader is not being removed", "        and (leaving is None or name != leaving.member)\n", ""),
     (
         "the new leader is not on a cordoned node",
@@ -231,13 +231,13 @@ PLACEMENT = mutations(
     ),
     (
         "the new leader has the highest applied index",
-        "            listed.applied(name),\n",
+        "            membership.applied(name),\n",
         "            0,\n",
     ),
     ("a lost member is removed before one that may come back", "return not lost, lasts", "return False, lasts"),
     (
         "an unhealthy member is removed only while a quorum is healthy",
-        "        return may_remove_dead(listed.size, len(listed.in_quorum))\n",
+        "        return may_remove_dead(membership.size, len(membership.in_quorum))\n",
         "        return True\n",
     ),
 )
@@ -246,23 +246,23 @@ MEMBER_SELECTION = mutations(
     "plan/rules/desired_members.py",
     (
         "a joining member that votes is recorded as a voter",
-        "for name in listed.voters if name not in record.voters)",
-        "for name in listed.voters if name in record.voters)",
+        "for name in membership.voters if name not in record.voters)",
+        "for name in membership.voters if name in record.voters)",
     ),
     (
         "only a member that etcd does not list was removed",
-        "return member not in listed.entries and not elsewhere",
+        "return member not in membership.entries and not elsewhere",
         "return not elsewhere",
     ),
     (
         "a joining member that started and isn't listed is dropped",
-        "if name not in listed.entries and _has_started(state, name))",
-        "if name in listed.entries and _has_started(state, name))",
+        "if name not in membership.entries and _has_started(state, name))",
+        "if name in membership.entries and _has_started(state, name))",
     ),
     (
         "a joining member that never started is not dropped",
-        "if name not in listed.entries and _has_started(state, name))",
-        "if name not in listed.entries)",
+        "if name not in membership.entries and _has_started(state, name))",
+        "if name not in membership.entries)",
     ),
     (
         "the data of a member that a user removed is kept",
@@ -282,28 +282,28 @@ MEMBER_SELECTION = mutations(
     ),
     (
         "no member is selected while an unmanaged one votes",
-        "if listed is None or any(not entry.is_learner for entry in listed.unmanaged):",
-        "if listed is None:",
+        "if membership is None or any(not entry.is_learner for entry in membership.unmanaged):",
+        "if membership is None:",
     ),
     (
         "one member at a time is being removed",
-        "is not None and _still_holds(state, listed, record.removing):",
-        "is not None and not _still_holds(state, listed, record.removing):",
+        "is not None and _still_holds(state, membership, record.removing):",
+        "is not None and not _still_holds(state, membership, record.removing):",
     ),
     (
         "a member is kept if the reason for its removal is gone",
-        "if record.removing is not None and _still_holds(state, listed, record.removing):",
+        "if record.removing is not None and _still_holds(state, membership, record.removing):",
         "if record.removing is not None:",
     ),
     (
         "a member is chosen for removal only if a quorum remains",
-        "if leaving is None or not can_remove(listed, leaving) or",
+        "if leaving is None or not can_remove(membership, leaving) or",
         "if leaving is None or",
     ),
     (
         "a lost member is chosen only while a quorum is healthy",
-        "_lost_member(state, listed) if may_remove_dead(listed.size, len(listed.in_quorum)) else None",
-        "_lost_member(state, listed)",
+        ("_lost_member(state, membership) if may_remove_dead(membership.size, len(membership.in_quorum)) else None"),
+        "_lost_member(state, membership)",
     ),
     (
         "a member on a lost node is not replaced at once",
@@ -317,13 +317,13 @@ MEMBER_SELECTION = mutations(
     ),
     (
         "a lost member that responds again is kept",
-        "            return name not in listed.in_quorum\n",
+        "            return name not in membership.in_quorum\n",
         "            return True\n",
     ),
     (
         "a member whose node is back is kept",
-        "return name not in listed.in_quorum and not node_is_back(state, name)",
-        "return name not in listed.in_quorum",
+        "return name not in membership.in_quorum and not node_is_back(state, name)",
+        "return name not in membership.in_quorum",
     ),
     (
         "a replacement is named before the old member is removed",
@@ -335,7 +335,11 @@ MEMBER_SELECTION = mutations(
         "(viable, key=by_progress)[:missing]",
         "(viable, key=by_progress)",
     ),
-    ("a voter that has just joined is not chosen for removal", " or _is_new_replacement(state, listed, leaving):", ":"),
+    (
+        "a voter that has just joined is not chosen for removal",
+        " or _is_new_replacement(state, membership, leaving):",
+        ":",
+    ),
     (
         "a voter that has just joined is chosen if it has a problem",
         " and progressing",
@@ -348,7 +352,7 @@ MEMBER_SELECTION = mutations(
     ),
     (
         "a healthy member is not replaced like a lost one",
-        "    if member in listed.in_quorum or pod is None or",
+        "    if member in membership.in_quorum or pod is None or",
         "    if pod is None or",
     ),
     (
@@ -379,8 +383,8 @@ MEMBER_SELECTION = mutations(
     ),
     (
         "joining members that are ready to join are kept first",
-        "return name not in listed.learners, not _is_ready_to_join(state, name)",
-        "return name not in listed.learners, False",
+        "return name not in membership.learners, not _is_ready_to_join(state, name)",
+        "return name not in membership.learners, False",
     ),
     (
         "a joining member that is given up is cleaned up",
@@ -389,8 +393,8 @@ MEMBER_SELECTION = mutations(
     ),
     (
         "a member that etcd lists with another address was not removed",
-        "any(member == entry.name or own_id == entry.id for entry in listed.unmanaged)",
-        "any(own_id == entry.id and not own_id for entry in listed.unmanaged)",
+        "any(member == entry.name or own_id == entry.id for entry in membership.unmanaged)",
+        "any(own_id == entry.id and not own_id for entry in membership.unmanaged)",
     ),
     (
         "a member with another address is recognized by its name",
@@ -404,23 +408,23 @@ MEMBER_SELECTION = mutations(
     ),
     (
         "a chosen member is kept if no quorum would remain any more",
-        "(can_remove(listed, name) and not worse)",
+        "(can_remove(membership, name) and not worse)",
         "not worse",
     ),
     (
         "a healthy member is kept while another one is unhealthy",
-        "(can_remove(listed, name) and not worse)",
-        "can_remove(listed, name)",
+        "(can_remove(membership, name) and not worse)",
+        "can_remove(membership, name)",
     ),
     ("a member that is already stopping is still removed", "is_stopping(state, name) or (can_remove", "(can_remove"),
     (
         "a member that responds is not replaced for its node",
-        "return name not in listed.in_quorum and not node_is_back(state, name)",
+        "return name not in membership.in_quorum and not node_is_back(state, name)",
         "return not node_is_back(state, name)",
     ),
     (
         "a learner is kept before other joining members",
-        "return name not in listed.learners, not _is_ready_to_join(state, name)",
+        "return name not in membership.learners, not _is_ready_to_join(state, name)",
         "return False, not _is_ready_to_join(state, name)",
     ),
     (
@@ -430,13 +434,13 @@ MEMBER_SELECTION = mutations(
     ),
     (
         "a stuck learner is given up if a lost member must be replaced",
-        " or (needed and joining in listed.learners)",
+        " or (needed and joining in membership.learners)",
         "",
     ),
     (
         "a stuck learner is kept while no member is lost",
-        "(needed and joining in listed.learners)",
-        "joining in listed.learners",
+        "(needed and joining in membership.learners)",
+        "joining in membership.learners",
     ),
     (
         "a joining member whose etcd has run counts as started",

@@ -40,23 +40,23 @@ CHANGES = (
         "plan/rules/reconfiguration.py",
         (
             "members are not changed while etcd lists an unmanaged one",
-            "if listed is None or listed.unmanaged:",
-            "if listed is None:",
+            "if membership is None or membership.unmanaged:",
+            "if membership is None:",
         ),
         (
             "there is one learner at a time",
-            "    if listed.learners:\n",
-            "    if listed.learners and not record.joining:\n",
+            "    if membership.learners:\n",
+            "    if membership.learners and not record.joining:\n",
         ),
         (
             "a lost member is removed before another one is added",
-            "if record.removing is not None and record.removing.member in listed.voters:",
-            "if record.removing is not None and not record.joining and record.removing.member in listed.voters:",
+            "if record.removing is not None and record.removing.member in membership.voters:",
+            "if record.removing is not None and not record.joining and record.removing.member in membership.voters:",
         ),
-        ("a learner that is not needed is removed", "    if unwanted:\n", "    if not listed.learners:\n"),
+        ("a learner that is not needed is removed", "    if unwanted:\n", "    if not membership.learners:\n"),
         (
             "the disruption budget is raised before a promotion",
-            "if budget is None or budget.min_available < quorum(listed.size + 1):",
+            "if budget is None or budget.min_available < quorum(membership.size + 1):",
             "if budget is None:",
         ),
         (
@@ -66,37 +66,37 @@ CHANGES = (
         ),
         (
             "a stopped member is removed only while a quorum is healthy",
-            "SCALE_DOWN, removal) if may_remove_dead(listed.size, len(listed.in_quorum)) else None",
+            "SCALE_DOWN, removal) if may_remove_dead(membership.size, len(membership.in_quorum)) else None",
             "SCALE_DOWN, removal)",
         ),
         (
             "a healthy member is removed only if a quorum remains",
-            "    if not may_remove_healthy(listed.size, remaining):\n        return None\n",
+            "    if not may_remove_healthy(membership.size, remaining):\n        return None\n",
             "",
         ),
         (
             "a member that is being drained counts before another one stops",
-            "len(listed.remaining | {name})",
-            "len(listed.in_quorum)",
+            "len(membership.remaining | {name})",
+            "len(membership.in_quorum)",
         ),
         (
             "a leader transfers leadership before it is removed",
-            "    if name == listed.leader:\n",
-            "    if name == listed.size:\n",
+            "    if name == membership.leader:\n",
+            "    if name == membership.size:\n",
         ),
         (
             "a leader is not removed while no other voter can take over",
             "        if target is None:\n            return wait(state, Action.SCALE_DOWN",
-            "        if target is None and listed.size < 0:\n            return wait(state, Action.SCALE_DOWN",
+            "        if target is None and membership.size < 0:\n            return wait(state, Action.SCALE_DOWN",
         ),
         (
             "a member is stopped only if the others are a quorum",
-            "if pod is not None and may_stop(listed.size, remaining):",
+            "if pod is not None and may_stop(membership.size, remaining):",
             "if pod is not None and remaining:",
         ),
         (
             "a member stops before its removal, so that clients reconnect",
-            "if pod is not None and may_stop(listed.size, remaining):",
+            "if pod is not None and may_stop(membership.size, remaining):",
             "if pod is not None and not remaining:",
         ),
         (
@@ -126,13 +126,13 @@ CHANGES = (
         ),
         (
             "a healthy member is not replaced",
-            "if name in listed.in_quorum or not may_remove_dead",
+            "if name in membership.in_quorum or not may_remove_dead",
             "if not may_remove_dead",
         ),
         (
             "a lost member is removed only while a quorum is healthy",
-            "if name in listed.in_quorum or not may_remove_dead(listed.size, len(listed.in_quorum)):",
-            "if name in listed.in_quorum:",
+            "if name in membership.in_quorum or not may_remove_dead(membership.size, len(membership.in_quorum)):",
+            "if name in membership.in_quorum:",
         ),
         (
             "a lost member is removed only when a replacement is ready",
@@ -157,13 +157,13 @@ CHANGES = (
         ("only a member that is ready to join is added", "if is_ready_to_join(state, name)]", "]"),
         (
             "no member is added while too few voters are healthy",
-            "    if len(listed.remaining) < needed_to_add(listed.size):\n        return None\n",
+            "    if len(membership.remaining) < needed_to_add(membership.size):\n        return None\n",
             "",
         ),
         (
             "a member that is being drained counts before another one joins",
-            "    if len(listed.remaining) < needed_to_add(listed.size):",
-            "    if len(listed.in_quorum) < needed_to_add(listed.size):",
+            "    if len(membership.remaining) < needed_to_add(membership.size):",
+            "    if len(membership.in_quorum) < needed_to_add(membership.size):",
         ),
         (
             "a member's Secret lists all others before it is added",
@@ -172,7 +172,7 @@ CHANGES = (
         ),
         (
             "a leader keeps leadership unless its node is cordoned",
-            " or not on_cordoned_node(state, listed.leader):",
+            " or not on_cordoned_node(state, membership.leader):",
             ":",
         ),
         ("leadership does not move to another cordoned node", " or on_cordoned_node(state, target):", ":"),
@@ -189,10 +189,10 @@ CHANGES = (
             "        name in state.record.joining\n        and",
             "       ",
         ),
-        ("a learner that never started is not promoted", "        and listed.learners[name].started\n", ""),
+        ("a learner that never started is not promoted", "        and membership.learners[name].started\n", ""),
         (
             "a learner is promoted only when it has caught up",
-            "        and listed.caught_up(name)\n        and pod",
+            "        and membership.caught_up(name)\n        and pod",
             "        and pod",
         ),
         (
@@ -207,12 +207,12 @@ CHANGES = (
         ),
         (
             "a learner is promoted only if the new quorum would be healthy",
-            "        and may_promote(listed.size, len(listed.remaining))\n",
+            "        and may_promote(membership.size, len(membership.remaining))\n",
             "",
         ),
         (
             "no learner is promotable while etcd lists an unmanaged member",
-            "        and not listed.unmanaged\n",
+            "        and not membership.unmanaged\n",
             "",
         ),
         (
@@ -238,18 +238,18 @@ CHANGES = (
         ),
         (
             "a member without a claim is not ready to join",
-            "if claim is None or claim.meta.deleting or claim.lost or listed",
-            "if (claim is not None and (claim.meta.deleting or claim.lost)) or listed",
+            "if claim is None or claim.meta.deleting or claim.lost or membership",
+            "if (claim is not None and (claim.meta.deleting or claim.lost)) or membership",
         ),
         (
             "a member whose claim is being deleted is not ready to join",
-            "if claim is None or claim.meta.deleting or claim.lost or listed",
-            "if claim is None or claim.lost or listed",
+            "if claim is None or claim.meta.deleting or claim.lost or membership",
+            "if claim is None or claim.lost or membership",
         ),
         (
             "a member that lost its volume is not ready to join",
-            "if claim is None or claim.meta.deleting or claim.lost or listed",
-            "if claim is None or claim.meta.deleting or listed",
+            "if claim is None or claim.meta.deleting or claim.lost or membership",
+            "if claim is None or claim.meta.deleting or membership",
         ),
         ("a member on a lost node is not ready to join", " and (node is None or node.ready)", ""),
         (
@@ -259,8 +259,8 @@ CHANGES = (
         ),
         (
             "a joining member that asks only unhealthy members isn't ready",
-            "for name in listed.in_quorum for url in listed.voters[name].peer_urls",
-            "for name in listed.voters for url in listed.voters[name].peer_urls",
+            "for name in membership.in_quorum for url in membership.voters[name].peer_urls",
+            "for name in membership.voters for url in membership.voters[name].peer_urls",
         ),
         (
             "only a missing node or volume counts as finding no place",
@@ -305,8 +305,8 @@ EXECUTION = mutations(
     ),
     (
         "a change is sent only to a healthy member",
-        "in self.seen.etcd.views.items() if view.healthy}",
-        "in self.seen.etcd.views.items()}",
+        "in self.observed.etcd.views.items() if view.healthy}",
+        "in self.observed.etcd.views.items()}",
     ),
     (
         "promotions and leadership transfers are sent to the leader only",

@@ -41,7 +41,7 @@ MEMBERS = (
             "claim is not None and not claim.meta.deleting and",
             "claim is not None and",
         ),
-        ("no Pod is created before its Secret", " and member in seen.secrets and", " and"),
+        ("no Pod is created before its Secret", " and member in observed.secrets and", " and"),
         (
             "the first member doesn't start while it is restored",
             "record.joining if record.restoring else record.all_members",
@@ -95,7 +95,7 @@ MEMBERS = (
         ),
         (
             "a Pod without healthy peers is kept while there is no quorum",
-            "        or len(listed.in_quorum) < quorum(listed.size)\n",
+            "        or len(membership.in_quorum) < quorum(membership.size)\n",
             "",
         ),
         (
@@ -115,7 +115,7 @@ MEMBERS = (
         ),
         (
             "a volume check ends only when the member is healthy",
-            "return listed is not None and member in listed.in_quorum",
+            "return membership is not None and member in membership.in_quorum",
             "return True",
         ),
         (
@@ -125,23 +125,23 @@ MEMBERS = (
         ),
         (
             "a joining member gets no Pod while no quorum responds",
-            "if listed is None and member in record.joining and not",
-            "if listed is None and member in record.pending_cleanup and not",
+            "if membership is None and member in record.joining and not",
+            "if membership is None and member in record.pending_cleanup and not",
         ),
         (
             "no member starts empty after its bootstrap was disabled",
-            "if listed is None or not may_bootstrap(state, member):",
-            "if listed is None:",
+            "if membership is None or not may_bootstrap(state, member):",
+            "if membership is None:",
         ),
         (
             "no member starts empty while no quorum responds",
-            "if listed is None or not may_bootstrap(state, member):",
-            "if listed is not None and not may_bootstrap(state, member):",
+            "if membership is None or not may_bootstrap(state, member):",
+            "if membership is not None and not may_bootstrap(state, member):",
         ),
         (
             "a joining member asks only healthy members",
-            "for name in sorted(listed.in_quorum) if name != member)",
-            "for name in sorted(listed.voters) if name != member)",
+            "for name in sorted(membership.in_quorum) if name != member)",
+            "for name in sorted(membership.voters) if name != member)",
         ),
         (
             "a joining member knows the cluster ID",
@@ -155,8 +155,8 @@ MEMBERS = (
         ),
         (
             "a joining member that has started gets a Pod without a quorum",
-            "    if listed is None and member in record.joining and not bootstrap_disabled(state, member):",
-            "    if listed is None and member in record.joining:",
+            "    if membership is None and member in record.joining and not bootstrap_disabled(state, member):",
+            "    if membership is None and member in record.joining:",
         ),
         (
             "an outdated Pod that does not run is replaced",
@@ -260,8 +260,8 @@ MEMBERS = (
             "",
         ),
         ("a member that is about to restart gets no traffic again", "        and not is_next(state, member)\n", ""),
-        ("a member that never started gets no traffic", "        and listed.started\n", ""),
-        ("a learner gets no traffic", "        and not listed.is_learner\n", ""),
+        ("a member that never started gets no traffic", "        and entry.started\n", ""),
+        ("a learner gets no traffic", "        and not entry.is_learner\n", ""),
         (
             "a member that may still bootstrap gets no traffic",
             "        and bootstrap_disabled(state, member)\n        and not",
@@ -325,21 +325,21 @@ CLEANUP = mutations(
     ),
     (
         "no object is deleted while no quorum responds",
-        "return listed is not None and state.etcd_member(member) is None",
+        "return membership is not None and state.etcd_member(member) is None",
         "return state.etcd_member(member) is None",
     ),
     (
         "no object is deleted of a member that etcd lists",
-        "return listed is not None and state.etcd_member(member) is None",
-        "return listed is not None",
+        "return membership is not None and state.etcd_member(member) is None",
+        "return membership is not None",
     ),
     ("an unrecorded member with a bound claim is kept", "if claim.bound or claim.lost}", "if claim.lost}"),
     ("an unrecorded member with a lost volume is kept", "if claim.bound or claim.lost}", "if claim.bound}"),
     ("a recorded member is not cleaned up", "sorted(labelled - kept - named)", "sorted(labelled - kept)"),
     (
         "unrecorded data is kept while etcd lists an unmanaged member",
-        "if listed is not None and not listed.unmanaged else",
-        "if listed is not None else",
+        "if membership is not None and not membership.unmanaged else",
+        "if membership is not None else",
     ),
     (
         "a member with a pending cleanup does not count as unrecorded",
@@ -353,17 +353,17 @@ CLEANUP = mutations(
     ),
     (
         "a cleanup does not wait for a claim that is retained",
-        "claimed = member in seen.claims and not leaving.retain_volume",
-        "claimed = member in seen.claims",
+        "claimed = member in observed.claims and not leaving.retain_volume",
+        "claimed = member in observed.claims",
     ),
     (
         "a cleanup does not end while etcd lists the member",
-        "claimed or listed or any(",
+        "claimed or in_etcd or any(",
         "claimed or any(",
     ),
     (
         "a cleanup does not end while etcd may list the member",
-        "        isinstance(seen.etcd.members, Unknown) or state.etcd_member(member) is not None\n",
+        "        isinstance(observed.etcd.members, Unknown) or state.etcd_member(member) is not None\n",
         "        state.etcd_member(member) is not None\n",
     ),
     (
@@ -378,8 +378,8 @@ CLEANUP = mutations(
     ),
     (
         "a claim that is retained is not deleted",
-        "claims = {} if retain_volume else seen.claims",
-        "claims = seen.claims",
+        "claims = {} if retain_volume else observed.claims",
+        "claims = observed.claims",
     ),
     (
         "a Pod on a ready node is not deleted by force",
@@ -411,8 +411,8 @@ SUPPORTING_OBJECTS = (
         "plan/rules/objects.py",
         (
             "no new claim hides lost data",
-            "if member not in seen.claims and (may_bootstrap(state, member) or state.record.restoring):",
-            "if member not in seen.claims:",
+            "if member not in observed.claims and (may_bootstrap(state, member) or state.record.restoring):",
+            "if member not in observed.claims:",
         ),
         ("a claim with another owner keeps it", " and claim.meta.owner in {None, identity.uid}", ""),
         (
@@ -448,18 +448,18 @@ SUPPORTING_OBJECTS = (
         ),
         (
             "the disruption budget is kept while etcd is unreachable",
-            "    if listed is None:\n        return None\n    return listed.size",
-            "    if listed is None:\n        return 1\n    return listed.size",
+            "    if membership is None:\n        return None\n    return membership.size",
+            "    if membership is None:\n        return 1\n    return membership.size",
         ),
         (
             "the disruption budget counts a learner before its promotion",
-            " + (1 if promotable(state, listed) is not None else 0)",
+            " + (1 if promotable(state, membership) is not None else 0)",
             "",
         ),
         (
             "the disruption budget counts only a learner that is promotable",
-            "(1 if promotable(state, listed) is not None else 0)",
-            "len(listed.learners)",
+            "(1 if promotable(state, membership) is not None else 0)",
+            "len(membership.learners)",
         ),
     ),
 )
@@ -514,18 +514,18 @@ CREDENTIALS = (
         ),
         (
             "a member that has started may not start empty",
-            "if listed is None else not listed.started",
-            "if listed is None else True",
+            "if entry is None else not entry.started",
+            "if entry is None else True",
         ),
         (
             "a member that was removed from etcd may not start empty",
-            "return member in state.record.joining if listed is None else",
-            "return True if listed is None else",
+            "return member in state.record.joining if entry is None else",
+            "return True if entry is None else",
         ),
         (
             "a joining member may start empty before etcd lists it",
-            "return member in state.record.joining if listed is None else",
-            "return False if listed is None else",
+            "return member in state.record.joining if entry is None else",
+            "return False if entry is None else",
         ),
         ("the initial cluster includes unmanaged members", "others=others)", "others=())"),
         (

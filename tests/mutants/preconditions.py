@@ -54,7 +54,7 @@ PRECONDITIONS = mutations(
     ),
     (
         "a Pod that receives traffic proves the bootstrap",
-        'for pod in seen.pods.values() if pod.receives_traffic), "")',
+        'for pod in observed.pods.values() if pod.receives_traffic), "")',
         'for pod in () if pod.receives_traffic), "")',
     ),
 )
@@ -126,7 +126,7 @@ STATE = mutations(
         "            *(name for name in in_list if name is not None),\n",
         "",
     ),
-    ("a name with a claim is not reused", "            *seen.claims,\n", ""),
+    ("a name with a claim is not reused", "            *observed.claims,\n", ""),
 )
 
 PLANNER = mutations(
@@ -181,24 +181,24 @@ BLOCKERS = mutations(
     ("members with different data are reported", "    if CORRUPT in alarms:\n", "    if not alarms:\n"),
     (
         "an unmanaged member is reported",
-        "        yield _outdated_record(state, listed) or _unmanaged_member(listed)\n        return\n",
+        "        yield _outdated_record(state, membership) or _unmanaged_member(membership)\n        return\n",
         "        return\n",
     ),
-    ("members with volumes of this cluster don't count as unmanaged", "_outdated_record(state, listed) or ", ""),
+    ("members with volumes of this cluster don't count as unmanaged", "_outdated_record(state, membership) or ", ""),
     (
         "a removal that waits for a quorum is reported",
-        "if leaving is not None and not can_remove(listed, leaving):",
-        "if leaving is None and not listed.voters:",
+        "if leaving is not None and not can_remove(membership, leaving):",
+        "if leaving is None and not membership.voters:",
     ),
     (
         "an addition that waits for healthy voters is reported",
-        "        and len(listed.remaining) < needed_to_add(listed.size)\n",
-        "        and not listed.voters\n",
+        "        and len(membership.remaining) < needed_to_add(membership.size)\n",
+        "        and not membership.voters\n",
     ),
     (
         "missing permission to read nodes is reported",
         "    if isinstance(state.observed.nodes, Unknown):\n        yield from",
-        "    if isinstance(state.observed.nodes, Unknown) and not listed.voters:\n        yield from",
+        "    if isinstance(state.observed.nodes, Unknown) and not membership.voters:\n        yield from",
     ),
     (
         "settings that wait for the permission to read nodes are reported",

@@ -104,18 +104,18 @@ STEPS = mutations(
     ),
     (
         "clients connect only when each write is on two disks",
-        "if len(listed.in_quorum) < min(2, state.spec.replicas):",
-        "if not listed.in_quorum:",
+        "if len(membership.in_quorum) < min(2, state.spec.replicas):",
+        "if not membership.in_quorum:",
     ),
     (
         "clients connect only when etcd accepts writes",
-        "or listed is None or state.observed.etcd.alarms:",
-        "or listed is None:",
+        "or membership is None or state.observed.etcd.alarms:",
+        "or membership is None:",
     ),
     (
         "alarms of a running cluster are not cleared",
-        "if record.restore is None or record.accepts_clients or listed is None or listed.leader is None:",
-        "if record.restore is None or listed is None or listed.leader is None:",
+        "if record.restore is None or record.accepts_clients or membership is None or membership.leader is None:",
+        "if record.restore is None or membership is None or membership.leader is None:",
     ),
     (
         "the new revision is higher than that of the backup",

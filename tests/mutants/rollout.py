@@ -28,13 +28,13 @@ ROLLOUT = (
         "plan/facts/restarts.py",
         (
             "no member restarts while etcd lists an unmanaged one",
-            "if listed.unmanaged or listed.learners or",
-            "if listed.learners or",
+            "if membership.unmanaged or membership.learners or",
+            "if membership.learners or",
         ),
         (
             "no member restarts while a learner catches up",
-            "if listed.unmanaged or listed.learners or",
-            "if listed.unmanaged or",
+            "if membership.unmanaged or membership.learners or",
+            "if membership.unmanaged or",
         ),
         ("no member restarts while another one is being removed", " or state.record.removing is not None:", ":"),
         (
@@ -105,7 +105,7 @@ ROLLOUT = (
         ),
         (
             "members that clients can't reach restart although none is ready",
-            " or (hidden and _is_back(listed, name))",
+            " or (hidden and _is_back(membership, name))",
             "",
         ),
         (
@@ -130,25 +130,25 @@ ROLLOUT = (
         ),
         (
             "no member gets a quota below the size of the database",
-            "        and too_large_database(state, listed, name) is None\n",
+            "        and too_large_database(state, membership, name) is None\n",
             "",
         ),
         (
             "a member that doesn't respond restarts only with a healthy quorum",
-            "return len(listed.in_quorum) >= quorum(listed.size)",
-            "return bool(listed.in_quorum)",
+            "return len(membership.in_quorum) >= quorum(membership.size)",
+            "return bool(membership.in_quorum)",
         ),
-        ("an unhealthy member restarts without waiting for others", " and member in listed.in_quorum)", ")"),
+        ("an unhealthy member restarts without waiting for others", " and member in membership.in_quorum)", ")"),
         (
             "an unhealthy member restarts first",
-            "        name in listed.in_quorum,\n        not",
-            "        name not in listed.in_quorum,\n        not",
+            "        name in membership.in_quorum,\n        not",
+            "        name not in membership.in_quorum,\n        not",
         ),
         ("a lost member does not restart", "        and loss(state, name) is None\n", ""),
         (
             "the leader restarts last",
-            "        name == listed.leader,\n",
-            "        name != listed.leader,\n",
+            "        name == membership.leader,\n",
+            "        name != membership.leader,\n",
         ),
         (
             "a member without traffic restarts before others",
@@ -167,28 +167,28 @@ ROLLOUT = (
         ),
         (
             "the next restart waits until the previous member has caught up",
-            "name in listed.remaining and listed.caught_up(name)",
-            "name in listed.remaining",
+            "name in membership.remaining and membership.caught_up(name)",
+            "name in membership.remaining",
         ),
         (
             "the next restart waits until the previous member is healthy",
-            "name in listed.remaining and listed.caught_up(name)",
-            "listed.caught_up(name)",
+            "name in membership.remaining and membership.caught_up(name)",
+            "membership.caught_up(name)",
         ),
         (
             "a healthy member restarts only if a quorum remains",
-            "or may_stop(listed.size, len(listed.remaining | {member}))",
-            "or bool(listed.size)",
+            "or may_stop(membership.size, len(membership.remaining | {member}))",
+            "or bool(membership.size)",
         ),
         (
             "a single member can restart",
-            "return listed.size == 1 or may_stop",
+            "return membership.size == 1 or may_stop",
             "return may_stop",
         ),
         (
             "traffic stops only to the member that restarts next",
-            "if listed is None or upcoming is None or upcoming.member != member:",
-            "if listed is None or upcoming is None:",
+            "if membership is None or upcoming is None or upcoming.member != member:",
+            "if membership is None or upcoming is None:",
         ),
         (
             "a member whose traffic stopped too early gets it again",
@@ -197,14 +197,14 @@ ROLLOUT = (
         ),
         (
             "a voter that can't restart gets traffic",
-            "may_stop_traffic and quorum_remains(listed, member)",
+            "may_stop_traffic and quorum_remains(membership, member)",
             "may_stop_traffic",
         ),
         ("no member waits indefinitely without traffic", " and not _waited_long(state, member)", ""),
         ("traffic to a member stops only if another one serves", "(bool(serving) and soon and", "(soon and"),
         (
             "traffic to a member stops only if etcd has the others back",
-            "return _is_back(listed, name) and not held_up",
+            "return _is_back(membership, name) and not held_up",
             "return not held_up",
         ),
     ),
@@ -253,12 +253,12 @@ ROLLOUT = (
         ),
         (
             "a single member restarts without stopping its traffic",
-            "others_serve = member in listed.in_quorum and listed.size > 1",
-            "others_serve = member in listed.in_quorum",
+            "others_serve = member in membership.in_quorum and membership.size > 1",
+            "others_serve = member in membership.in_quorum",
         ),
         (
             "a leader transfers leadership before it restarts",
-            " if pod.member == listed.leader else None",
+            " if pod.member == membership.leader else None",
             " if not pod else None",
         ),
         (

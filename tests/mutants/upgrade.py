@@ -48,13 +48,13 @@ UPGRADE = (
         ),
         (
             "a rejected version is not recorded",
-            "if record.bootstrapped and (version_blocker(state, listed) is not None or needs_backup(state)):",
+            "if record.bootstrapped and (version_blocker(state, membership) is not None or needs_backup(state)):",
             "if record.bootstrapped and needs_backup(state):",
         ),
         (
             "a new minor version waits for its backup",
-            "if record.bootstrapped and (version_blocker(state, listed) is not None or needs_backup(state)):",
-            "if record.bootstrapped and version_blocker(state, listed) is not None:",
+            "if record.bootstrapped and (version_blocker(state, membership) is not None or needs_backup(state)):",
+            "if record.bootstrapped and version_blocker(state, membership) is not None:",
         ),
     ),
     *mutations(
@@ -98,7 +98,7 @@ UPGRADE = (
         ("the user can allow an unsafe release", "return None if asked.allow_unsafe_version else", "return"),
         (
             "another minor version waits until the cluster is in order",
-            "    return _unready(state, listed)\n\n\ndef",
+            "    return _unready(state, membership)\n\n\ndef",
             "    return None\n\n\ndef",
         ),
         (
@@ -113,7 +113,7 @@ UPGRADE = (
         ),
         (
             "another minor version waits for joining and leaving members",
-            "    if listed.learners or listed.unmanaged or record.joining or record.removing is not None:\n",
+            "    if membership.learners or membership.unmanaged or record.joining or record.removing is not None:\n",
             "    if not record.voters:\n",
         ),
         ("another minor version waits until there is no alarm", " if alarms else None", " if not state else None"),
@@ -124,8 +124,11 @@ SNAPSHOTS = mutations(
     "plan/rules/upgrades.py",
     (
         "3.7 reads no log with entries of 3.5",
-        "if listed is not None and is_higher(listed, asked) and needs_snapshot(oldest, parse_version(asked)):",
-        "if listed is not None and not record.voters:",
+        (
+            "if membership is not None and is_higher(membership, asked) and needs_snapshot(oldest, "
+            "parse_version(asked)):"
+        ),
+        "if membership is not None and not record.voters:",
     ),
     (
         "3.7 waits until every member has written a snapshot",
@@ -172,7 +175,7 @@ DOWNGRADE = (
         ),
         (
             "a lower version that no member runs any more is dropped",
-            "    if _is_obsolete(state, listed, accepted):\n",
+            "    if _is_obsolete(state, membership, accepted):\n",
             "    if not accepted:\n",
         ),
         (
@@ -187,12 +190,15 @@ DOWNGRADE = (
         ),
         (
             "a version that no member runs yet is dropped for a third one",
-            "    if _is_superseded(state, listed, accepted):\n",
+            "    if _is_superseded(state, membership, accepted):\n",
             "    if not accepted:\n",
         ),
         (
             "a version is kept if a member without an answer may run it",
-            "listed.serving >= {*state.record.voters, *listed.voters} and minor_version(accepted) not in begun",
+            (
+                "membership.serving >= {*state.record.voters, *membership.voters} and minor_version(accepted) not in "
+                "begun"
+            ),
             "minor_version(accepted) not in begun",
         ),
         ("a version that a member runs is not dropped for a third one", "begun = {*running, ", "begun = {"),
@@ -213,18 +219,18 @@ DOWNGRADE = (
         ),
         (
             "a version for which data was converted is not dropped",
-            "        and not is_stored_for(listed, accepted)\n",
+            "        and not is_stored_for(membership, accepted)\n",
             "",
         ),
         (
             "a downgrade waits until all data is converted",
-            "if listed is not None and is_lower(listed, asked) and not is_stored_for(listed, asked):",
-            "if listed is not None and not record.voters:",
+            "if membership is not None and is_lower(membership, asked) and not is_stored_for(membership, asked):",
+            "if membership is not None and not record.voters:",
         ),
         (
             "data is not converted for a version that is rejected",
-            "if is_lower(listed, asked) and version_blocker(state, listed) is None:",
-            "if is_lower(listed, asked):",
+            "if is_lower(membership, asked) and version_blocker(state, membership) is None:",
+            "if is_lower(membership, asked):",
         ),
         (
             "a conversion that is under way is not started again",
@@ -256,18 +262,18 @@ DOWNGRADE = (
         "plan/facts/versions.py",
         (
             "a downgrade needs the converted data of every member",
-            "            *(status.storage_version for status in listed.statuses.values()),\n",
+            "            *(status.storage_version for status in membership.statuses.values()),\n",
             "",
         ),
         (
             "converted data counts only while etcd's downgrade is enabled",
-            "            listed.statuses[listed.leader].downgrade_to,\n            *(",
+            "            membership.statuses[membership.leader].downgrade_to,\n            *(",
             "            *(",
         ),
         (
             "a member that does not serve clients yet is not ready",
-            "ready = listed.remaining & listed.serving",
-            "ready = listed.remaining",
+            "ready = membership.remaining & membership.serving",
+            "ready = membership.remaining",
         ),
     ),
 )

@@ -118,8 +118,8 @@ class World:
         """Do what the reconcile of an EtcdCluster does for backups."""
         raw = await kube.get(Kind.CLUSTER, IDENTITY.namespace, IDENTITY.name)
         backups = await backups_of(kube, IDENTITY.namespace, IDENTITY.name, self.uid)
-        seen = replace(_STABLE, cluster=parse.cluster(raw), backups=backups, at=self.server.now)
-        plan = back_up(ClusterState(seen, START_CHECK, bytes(16)))
+        observed = replace(_STABLE, cluster=parse.cluster(raw), backups=backups, at=self.server.now)
+        plan = back_up(ClusterState(observed, START_CHECK, bytes(16)))
         for step in () if plan is None else plan.steps:
             await change_object(kube, IDENTITY.namespace, step)
 

@@ -173,8 +173,8 @@ def _stale(moment: Moment, earlier: list[Moment]) -> Iterator[Disturbance]:
     if behind is not None:
         yield Disturbance(past=behind.world.etcd)
     for past in (earlier[-1:], earlier[-3:-2]):
-        for seen in past:
-            yield Disturbance(stale=dict.fromkeys(STALE, seen.world.server), past=seen.world.etcd, frozen=True)
+        for observed in past:
+            yield Disturbance(stale=dict.fromkeys(STALE, observed.world.server), past=observed.world.etcd, frozen=True)
 
 
 def _on_their_way(past: Moment, *, age: timedelta) -> tuple[Call | Change, ...]:

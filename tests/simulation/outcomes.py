@@ -260,8 +260,8 @@ def reports_last_revision(world: World) -> None:
     """Require the same as `nothing_resumes`, and that the status reports the last known revision."""
     nothing_resumes(world)
     _conditions(world, HasQuorum="False")
-    seen = world.status.get("lastKnownRevision", {}).get("revision", 0)
-    require(world, seen > len(world.history.acknowledged), f"the last known revision is {seen}")
+    observed = world.status.get("lastKnownRevision", {}).get("revision", 0)
+    require(world, observed > len(world.history.acknowledged), f"the last known revision is {observed}")
 
 
 def untouched(world: World) -> None:

@@ -45,7 +45,7 @@ FAULTS = (
     Fault(
         "bootstrap is never disabled for members",
         credentials,
-        "return member in state.record.joining if listed is None else not listed.started",
+        "return member in state.record.joining if entry is None else not entry.started",
         "return True",
         scenario_titled("create 3"),
         "clients do not reach",
@@ -69,8 +69,8 @@ FAULTS = (
     Fault(
         "a lost claim with data is replaced by an empty one",
         objects,
-        "if member not in seen.claims and (may_bootstrap(state, member) or state.record.restoring):",
-        "if member not in seen.claims:",
+        "if member not in observed.claims and (may_bootstrap(state, member) or state.record.restoring):",
+        "if member not in observed.claims:",
         scenario_titled("a claim and its Pod are deleted by hand"),
         "replaces lost data",
     ),
@@ -142,7 +142,7 @@ FAULTS = (
         "the status contains the data of Secrets",
         document,
         '"clientSecret": identity.client_secret,',
-        '"clientSecret": str([dict(secret.data) for secret in seen.secrets.values()]),',
+        '"clientSecret": str([dict(secret.data) for secret in observed.secrets.values()]),',
         scenario_titled("create 1"),
         "I11",
     ),
@@ -189,7 +189,7 @@ FAULTS = (
     Fault(
         "a learner is promoted before the disruption budget counts it",
         reconfiguration,
-        "budget.min_available < quorum(listed.size + 1)",
+        "budget.min_available < quorum(membership.size + 1)",
         "budget.min_available < 0",
         scenario_titled("3 to 5"),
         "the budget doesn't count the new voter",
@@ -197,7 +197,7 @@ FAULTS = (
     Fault(
         "a healthy member is stopped although another one is down",
         reconfiguration,
-        "if pod is not None and may_stop(listed.size, remaining):",
+        "if pod is not None and may_stop(membership.size, remaining):",
         "if pod is not None:",
         scenario_titled("3 to 1 while a node is permanently off"),
         "I3: stops a member that serves",
@@ -205,9 +205,11 @@ FAULTS = (
     Fault(
         "a member restarts while it receives client traffic",
         rollout,
-        "    others_serve = member in listed.in_quorum and listed.size > 1\n"
-        "    # Clients may reach a member that the operator can't.\n"
-        "    if (others_serve or pod.ready) and pod.receives_traffic and listed.size > 1:\n",
+        (
+            "    others_serve = member in membership.in_quorum and membership.size > 1\n"
+            "    # Clients may reach a member that the operator can't.\n"
+            "    if (others_serve or pod.ready) and pod.receives_traffic and membership.size > 1:\n"
+        ),
         "    others_serve = False\n    if others_serve:\n",
         scenario_titled("a setting changes"),
         "stops a member that still receives clients",
@@ -235,8 +237,8 @@ FAULTS = (
     Fault(
         "a rolling restart continues although the restarted members are not ready",
         restarts,
-        "return pod is not None and pod.ready and pod.receives_traffic and _is_back(listed, name)",
-        "return pod is not None and pod.receives_traffic and _is_back(listed, name)",
+        "return pod is not None and pod.ready and pod.receives_traffic and _is_back(membership, name)",
+        "return pod is not None and pod.receives_traffic and _is_back(membership, name)",
         scenario_titled("a setting changes while a webhook injects a container that crashes"),
         "condition Available is False",
     ),
@@ -301,7 +303,10 @@ FAULTS = (
     Fault(
         "etcd 3.7 starts on log entries of 3.5",
         upgrades,
-        "if listed is not None and is_higher(listed, asked) and needs_snapshot(oldest, parse_version(asked)):",
+        (
+            "if membership is not None and is_higher(membership, asked) and needs_snapshot(oldest, "
+            "parse_version(asked)):"
+        ),
         "if False:",
         scenario_titled("upgrade from 3.5 to 3.6, then to 3.7"),
         "panic: execute job failed",
@@ -317,7 +322,7 @@ FAULTS = (
     Fault(
         "the objects of a member are deleted before etcd has removed it",
         cleanup,
-        "return listed is not None and state.etcd_member(member) is None",
+        "return membership is not None and state.etcd_member(member) is None",
         "return True",
         scenario_titled("3 to 5, then back to 3 while a learner is syncing"),
         "I6: deletes the claim of a member",
@@ -325,8 +330,8 @@ FAULTS = (
     Fault(
         "claims are deleted although whenScaled is Retain",
         cleanup,
-        "claims = {} if retain_volume else seen.claims",
-        "claims = seen.claims",
+        "claims = {} if retain_volume else observed.claims",
+        "claims = observed.claims",
         scenario_titled("3 to 5 to 3 to 5, whenScaled Retain"),
         "I6: deletes a claim that must be kept",
     ),
@@ -445,7 +450,7 @@ FAULTS = (
     Fault(
         "the leader stays on a cordoned node",
         reconfiguration,
-        "if listed.leader is None or not on_cordoned_node(state, listed.leader):",
+        "if membership.leader is None or not on_cordoned_node(state, membership.leader):",
         "if True:",
         scenario_titled("the leader's node is cordoned"),
         "leads on the cordoned",
@@ -461,8 +466,8 @@ FAULTS = (
     Fault(
         "the node where a hibernated member may still run is forgotten",
         document,
-        "or seen.cluster.last_nodes.get(name)",
-        "or (seen.cluster.last_nodes.get(name) if seen.cluster.spec.replicas else None)",
+        "or observed.cluster.last_nodes.get(name)",
+        "or (observed.cluster.last_nodes.get(name) if observed.cluster.spec.replicas else None)",
         scenario_titled("3 to 0 to 3 while a node is cut off, and its Pod is force-deleted"),
         "two processes run as",
     ),
@@ -496,8 +501,8 @@ FAULTS = (
     Fault(
         "clients reach a restored cluster before two members have its data",
         restore,
-        "if len(listed.in_quorum) < min(2, state.spec.replicas):",
-        "if not listed.in_quorum:",
+        "if len(membership.in_quorum) < min(2, state.spec.replicas):",
+        "if not membership.in_quorum:",
         scenario_titled("restored with 3 members"),
         "I15",
     ),

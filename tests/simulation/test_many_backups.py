@@ -119,8 +119,8 @@ class ScheduleReconciler:
         await asyncio.sleep(RECONCILE_SECONDS)
         raw = await self.kube.get(Kind.CLUSTER, IDENTITY.namespace, self.cluster)
         backups = await backups_of(self.kube, IDENTITY.namespace, self.cluster, raw["metadata"]["uid"])
-        seen = replace(STABLE, cluster=parse.cluster(raw), backups=backups, at=self.world.time())
-        plan = back_up(ClusterState(seen, START_CHECK, bytes(16)))
+        observed = replace(STABLE, cluster=parse.cluster(raw), backups=backups, at=self.world.time())
+        plan = back_up(ClusterState(observed, START_CHECK, bytes(16)))
         for step in () if plan is None else plan.steps:
             await change_object(self.kube, IDENTITY.namespace, step)
         return REQUEUE_AFTER

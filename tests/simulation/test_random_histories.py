@@ -107,8 +107,8 @@ class AnyHistory(RuleBasedStateMachine):
     def thaw(self) -> None:
         """A replica acts that had looked a while ago and was stopped then."""
         if self.past:
-            seen = self.past[0]
-            self.world.tick(Disturbance(stale=dict.fromkeys(STALE, seen.server), past=seen.etcd, frozen=True))
+            observed = self.past[0]
+            self.world.tick(Disturbance(stale=dict.fromkeys(STALE, observed.server), past=observed.etcd, frozen=True))
 
     @rule(size=st.sampled_from((0, 1, 3, 5)))
     def wish(self, *, size: int) -> None:

@@ -216,10 +216,10 @@ def test_a_size_that_was_not_reached_can_be_reduced_but_must_exceed_the_capacity
 def test_a_volume_grows_first_and_its_file_system_once_it_is_mounted(classes: ApiServer) -> None:
     a_claim(classes, "one", class_name="growing")
     classes.patch(Kind.CLAIM, "shop", "one", {"spec": of_size("16Gi")})
-    seen = [_after_a_step(classes, mounted=mounted) for mounted in ("", "", "one")]
-    assert [claim["status"]["capacity"]["storage"] for claim in seen] == ["8Gi", "8Gi", "16Gi"]
-    assert [parse.claim(claim).expanding for claim in seen] == [True, True, False]
-    assert "file system resize" in parse.claim(seen[0]).expansion_message
+    observed = [_after_a_step(classes, mounted=mounted) for mounted in ("", "", "one")]
+    assert [claim["status"]["capacity"]["storage"] for claim in observed] == ["8Gi", "8Gi", "16Gi"]
+    assert [parse.claim(claim).expanding for claim in observed] == [True, True, False]
+    assert "file system resize" in parse.claim(observed[0]).expansion_message
 
 
 @pytest.mark.parametrize(("size", "stuck"), [("16Gi", {"one"}), ("2Ti", set())], ids=["stuck", "too large"])
@@ -290,6 +290,6 @@ def test_etcd_runs_but_its_pod_is_not_ready_with(
     world.nodes.missing_images, world.server.injected = frozenset({injections.MISSING}), (injected,)
     while not world.ended:
         world.tick()
-    seen = parse.pod(first_pod(world))
-    assert (seen.running, seen.etcd_ready, seen.ready, seen.problem) == (True, True, False, None)
-    assert seen.not_ready_reason
+    observed = parse.pod(first_pod(world))
+    assert (observed.running, observed.etcd_ready, observed.ready, observed.problem) == (True, True, False, None)
+    assert observed.not_ready_reason

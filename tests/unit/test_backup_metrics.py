@@ -37,7 +37,7 @@ def backup(at: datetime, **status: Any) -> Backup:
 TESTED = backup(EARLIER, duration="5s", storedSize="7Ki", restoreTest={"result": "Passed", "duration": "20s"})
 
 
-def seen(*backups: Backup, **settings: Any) -> Observation:
+def observed(*backups: Backup, **settings: Any) -> Observation:
     """Return a cluster with an hourly schedule and these backups."""
     observation = with_spec(STABLE, backup=backup_settings(**settings))
     return replace(observation, cluster=replace(observation.cluster, created=CREATED), backups=backups)
@@ -63,21 +63,25 @@ def metrics_after(*observations: Observation) -> dict[str, float]:
 
 
 def test_ages_count_from_the_creation_of_a_cluster_without_backups() -> None:
-    assert metrics_after(seen()) == {"backup_healthy": 0, LAST: CREATED.timestamp(), LAST_TESTED: CREATED.timestamp()}
+    assert metrics_after(observed()) == {
+        "backup_healthy": 0,
+        LAST: CREATED.timestamp(),
+        LAST_TESTED: CREATED.timestamp(),
+    }
 
 
 @pytest.mark.parametrize("result", ["Failed", "Untested", "Off"])
 def test_only_a_passed_restore_test_advances_the_tested_timestamp(result: str) -> None:
-    found = metrics_after(seen(backup(NOW, restoreTest={"result": result})))
+    found = metrics_after(observed(backup(NOW, restoreTest={"result": result})))
     assert (found[LAST], found[LAST_TESTED]) == (NOW.timestamp(), CREATED.timestamp())
 
 
 def test_there_is_no_tested_timestamp_if_restore_tests_are_off() -> None:
-    assert metrics_after(seen(restoreTest="Never")) == {"backup_healthy": 0, LAST: CREATED.timestamp()}
+    assert metrics_after(observed(restoreTest="Never")) == {"backup_healthy": 0, LAST: CREATED.timestamp()}
 
 
 def test_a_restarted_operator_reports_the_newest_backup_and_the_newest_restore_test() -> None:
-    assert metrics_after(seen(TESTED, backup(NOW, duration="1m30s", storedSize="1.5Mi"))) == {
+    assert metrics_after(observed(TESTED, backup(NOW, duration="1m30s", storedSize="1.5Mi"))) == {
         "backup_healthy": 1,
         LAST: NOW.timestamp(),
         LAST_TESTED: EARLIER.timestamp(),
@@ -88,14 +92,14 @@ def test_a_restarted_operator_reports_the_newest_backup_and_the_newest_restore_t
 
 
 def test_times_and_sizes_stay_while_backups_cannot_be_read() -> None:
-    unreadable = replace(seen(), backups=Unknown("forbidden"))
-    assert metrics_after(seen(TESTED), unreadable) == metrics_after(seen(TESTED)) | {"backup_healthy": 0}
+    unreadable = replace(observed(), backups=Unknown("forbidden"))
+    assert metrics_after(observed(TESTED), unreadable) == metrics_after(observed(TESTED)) | {"backup_healthy": 0}
 
 
 def test_times_and_sizes_are_removed_with_the_backup_settings() -> None:
-    assert metrics_after(seen(TESTED), STABLE) == {"backup_healthy": 0}
+    assert metrics_after(observed(TESTED), STABLE) == {"backup_healthy": 0}
 
 
 def test_invalid_values_in_a_status_are_left_out() -> None:
-    found = metrics_after(seen(backup(NOW, duration="long", storedSize="large")))
+    found = metrics_after(observed(backup(NOW, duration="long", storedSize="large")))
     assert set(found) == {"backup_healthy", LAST, LAST_TESTED}

@@ -49,24 +49,24 @@ CREATING = an_observation(Stage.STARTED)
 
 def _running(version: str) -> Observation:
     """Return a healthy cluster that runs this version of etcd."""
-    seen = with_record(STABLE, target_version=version)
+    observed = with_record(STABLE, target_version=version)
     for member in (ONE, TWO, THREE):
-        seen = reporting(seen, member, version=version)
-    return seen
+        observed = reporting(observed, member, version=version)
+    return observed
 
 
-def _without_process(seen: Observation, *members: str, problem: Problem | None = None) -> Observation:
-    """Return `seen`, but etcd doesn't run in the Pods of these members."""
-    voter = seen.cluster.record.bootstrapped
+def _without_process(observed: Observation, *members: str, problem: Problem | None = None) -> Observation:
+    """Return `observed`, but etcd doesn't run in the Pods of these members."""
+    voter = observed.cluster.record.bootstrapped
     pods = (a_pod(member, voter=voter, running=False, problem=problem) for member in members)
-    return having(not_responding(seen, *members), *pods)
+    return having(not_responding(observed, *members), *pods)
 
 
-def _without_quorum(seen: Observation) -> Observation:
-    """Return `seen`, but no member that answers finds a quorum."""
+def _without_quorum(observed: Observation) -> Observation:
+    """Return `observed`, but no member that answers finds a quorum."""
     unknown = Unknown("etcdserver: request timed out")
-    views = {name: replace(view, agreed=unknown) for name, view in seen.etcd.views.items()}
-    return replace(seen, etcd=replace(seen.etcd, members=unknown, views=views))
+    views = {name: replace(view, agreed=unknown) for name, view in observed.etcd.views.items()}
+    return replace(observed, etcd=replace(observed.etcd, members=unknown, views=views))
 
 
 TABLE: dict[str, tuple[Observation, str, str]] = {
@@ -132,9 +132,9 @@ def _assess(generation: int, status: Json | None) -> tuple[str, str]:
     return found.status, found.message
 
 
-@pytest.mark.parametrize(("seen", "health", "message"), TABLE.values(), ids=TABLE)
-def test_argo_cd_shows_the_health_of_the_cluster(seen: Observation, health: str, message: str) -> None:
-    shown, why = _assess(seen.cluster.generation, status_of(seen))
+@pytest.mark.parametrize(("observed", "health", "message"), TABLE.values(), ids=TABLE)
+def test_argo_cd_shows_the_health_of_the_cluster(observed: Observation, health: str, message: str) -> None:
+    shown, why = _assess(observed.cluster.generation, status_of(observed))
     assert (shown, message in why) == (health, True), why
 
 

@@ -51,13 +51,13 @@ def test_each_cell_says_what_the_operator_does(running: Version, target: Version
     if running == target:
         assert words == "patch"
         return
-    seen = with_spec(
+    observed = with_spec(
         with_record(an_observation(Stage.STABLE), target_version=str(running), oldest_log_version="3.5.35"),
         version=str(target),
     )
     for member in MEMBERS[:3]:
-        seen = reporting(seen, member, version=str(running))
-    accepted, prepared = set_version(cluster_state(seen)), prepare_downgrade(cluster_state(seen))
+        observed = reporting(observed, member, version=str(running))
+    accepted, prepared = set_version(cluster_state(observed)), prepare_downgrade(cluster_state(observed))
     if words.endswith(" first") and (step := words.removesuffix(" first")) in map(str, NEWEST.values()):
         assert (accepted, prepared) == (None, None)
         assert f"use {step} first" in (upgrade_path_problem([running], target) or "")

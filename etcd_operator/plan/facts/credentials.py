@@ -66,8 +66,8 @@ def may_bootstrap(state: ClusterState, member: str) -> bool:
         return True
     if isinstance(state.observed.etcd.members, Unknown):
         return False
-    listed = state.etcd_member(member)
-    return member in state.record.joining if listed is None else not listed.started
+    entry = state.etcd_member(member)
+    return member in state.record.joining if entry is None else not entry.started
 
 
 def initial_cluster_value(state: ClusterState, member: str) -> str:

@@ -13,25 +13,25 @@ if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState, Membership
 
 
-def promotable(state: ClusterState, listed: Membership) -> str | None:
+def promotable(state: ClusterState, membership: Membership) -> str | None:
     """Return the learner that can be promoted once the disruption budget counts it; None if there is none.
 
     Bootstrap must be disabled for it, since no voter may start over.
     """
-    return next((name for name in listed.learners if _is_promotable(state, listed, name)), None)
+    return next((name for name in membership.learners if _is_promotable(state, membership, name)), None)
 
 
-def _is_promotable(state: ClusterState, listed: Membership, name: str) -> bool:
+def _is_promotable(state: ClusterState, membership: Membership, name: str) -> bool:
     pod = state.observed.pods.get(name)
     return (
         name in state.record.joining
-        and listed.learners[name].started
-        and listed.caught_up(name)
+        and membership.learners[name].started
+        and membership.caught_up(name)
         and pod is not None
         and not pod.meta.deleting
         and bootstrap_disabled(state, name)
-        and may_promote(listed.size, len(listed.remaining))
-        and not listed.unmanaged
+        and may_promote(membership.size, len(membership.remaining))
+        and not membership.unmanaged
     )
 
 
@@ -41,16 +41,16 @@ def is_ready_to_join(state: ClusterState, joining: str) -> bool:
     A Pod's status may be out of date: that of a lost node never changes, and an evicted Pod keeps the state of its
     containers. An outdated Pod doesn't count either, because it is about to be recreated.
     """
-    seen, listed = state.observed, state.membership
-    pod, claim = seen.pods.get(joining), seen.claims.get(joining)
+    observed, membership = state.observed, state.membership
+    pod, claim = observed.pods.get(joining), observed.claims.get(joining)
     if pod is None or not pod.start_check_running or pod.problem is not None or pod.meta.deleting:
         return False
-    if claim is None or claim.meta.deleting or claim.lost or listed is None:
+    if claim is None or claim.meta.deleting or claim.lost or membership is None:
         return False
     if not (pod.pulls_image_first or has_image(state, joining)) or state.changed_settings(pod):
         return False
-    node = None if isinstance(seen.nodes, Unknown) else seen.nodes.get(pod.node or "")
-    alive = {url for name in listed.in_quorum for url in listed.voters[name].peer_urls}
+    node = None if isinstance(observed.nodes, Unknown) else observed.nodes.get(pod.node or "")
+    alive = {url for name in membership.in_quorum for url in membership.voters[name].peer_urls}
     return not alive.isdisjoint(pod.start_check_peers) and (node is None or node.ready)
 
 

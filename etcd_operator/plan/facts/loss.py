@@ -60,8 +60,8 @@ def claim_terminating(state: ClusterState, member: str) -> bool:
 
 
 def _data_lost(state: ClusterState, member: str) -> Loss | None:
-    seen = state.observed
-    pod, claim = seen.pods.get(member), seen.claims.get(member)
+    observed = state.observed
+    pod, claim = observed.pods.get(member), observed.claims.get(member)
     if may_bootstrap(state, member) and not _is_corrupted_before_joining(state, pod):
         return None
     if claim is None:
@@ -72,7 +72,7 @@ def _data_lost(state: ClusterState, member: str) -> Loss | None:
         words = pod.problem.message
     else:
         words = _wrong_member_data(state, member)
-    return Loss(RemovalCause.DATA_LOST, words, seen.at) if words else None
+    return Loss(RemovalCause.DATA_LOST, words, observed.at) if words else None
 
 
 def _is_corrupted_before_joining(state: ClusterState, pod: Pod | None) -> bool:
@@ -83,8 +83,8 @@ def _is_corrupted_before_joining(state: ClusterState, pod: Pod | None) -> bool:
 
 def _wrong_member_data(state: ClusterState, member: str) -> str:
     """Return the message if the member's process reports another member's ID: its volume has that member's data."""
-    view, listed = state.observed.etcd.views.get(member), state.etcd_member(member)
-    if view is None or listed is None or isinstance(view.status, Unknown) or view.status.member_id == listed.id:
+    view, entry = state.observed.etcd.views.get(member), state.etcd_member(member)
+    if view is None or entry is None or isinstance(view.status, Unknown) or view.status.member_id == entry.id:
         return ""
     return f"the volume of {member} has the data of member {view.status.member_id:x}"
 
@@ -116,11 +116,11 @@ def node_is_back(state: ClusterState, member: str) -> bool:
 
 def _node(state: ClusterState, member: str) -> Node | None:
     """Return the node of the member's Pod, of its last Pod, or of its claim; None if nothing names one."""
-    seen = state.observed
-    pod, claim = seen.pods.get(member), seen.claims.get(member)
-    ran = (pod.node if pod is not None else None) or seen.cluster.last_nodes.get(member)
+    observed = state.observed
+    pod, claim = observed.pods.get(member), observed.claims.get(member)
+    ran = (pod.node if pod is not None else None) or observed.cluster.last_nodes.get(member)
     name = ran or (claim.node if claim is not None else None)
-    return None if name is None or isinstance(seen.nodes, Unknown) else seen.nodes.get(name)
+    return None if name is None or isinstance(observed.nodes, Unknown) else observed.nodes.get(name)
 
 
 def _away_since(node: Node, pod: Pod | None) -> datetime | None:

@@ -15,32 +15,32 @@ if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState, Membership
 
 
-def removal_candidate(state: ClusterState, listed: Membership) -> str | None:
+def removal_candidate(state: ClusterState, membership: Membership) -> str | None:
     """Return the member to remove when there are too many; None if no recorded member votes.
 
     The order is: a lost one, one whose claim is being deleted, an unhealthy one, one with an outdated volume (the
     leader last), one that shares its zone, one that shares its node, a follower, and then by name, so that the result
     is stable.
     """
-    members = [name for name in state.record.voters if name in listed.voters]
+    members = [name for name in state.record.voters if name in membership.voters]
     places = {name: _place(state, name) for name in members}
     zones = Counter(zone for zone, _ in places.values())
     nodes = Counter(places.values())
 
     def cost(name: str) -> tuple[bool, bool, bool, bool, bool, int, int, bool, str]:
-        place, leads = places[name], name == listed.leader
+        place, leads = places[name], name == membership.leader
         lost, fit = loss(state, name) is not None, volume_replacement_reason(state, name) is None
         lasts, last = not claim_terminating(state, name), leads and not fit
-        return not lost, lasts, name in listed.in_quorum, fit, last, -zones[place[0]], -nodes[place], leads, name
+        return not lost, lasts, name in membership.in_quorum, fit, last, -zones[place[0]], -nodes[place], leads, name
 
     return min(members, key=cost, default=None)
 
 
-def can_remove(listed: Membership, member: str) -> bool:
+def can_remove(membership: Membership, member: str) -> bool:
     """Return whether the healthy voters without `member` are still a quorum."""
-    if member not in listed.in_quorum:
-        return may_remove_dead(listed.size, len(listed.in_quorum))
-    return may_remove_healthy(listed.size, len(listed.remaining | {member}))
+    if member not in membership.in_quorum:
+        return may_remove_dead(membership.size, len(membership.in_quorum))
+    return may_remove_healthy(membership.size, len(membership.remaining | {member}))
 
 
 def leaving_members(state: ClusterState) -> tuple[str, ...]:
@@ -53,7 +53,7 @@ def leaving_members(state: ClusterState) -> tuple[str, ...]:
     )
 
 
-def leadership_target(state: ClusterState, listed: Membership) -> str | None:
+def leadership_target(state: ClusterState, membership: Membership) -> str | None:
     """Return the best voter to transfer leadership to, or None.
 
     It must be healthy, caught up and not leaving. It must also know that it is a voter: otherwise it ignores the
@@ -63,11 +63,11 @@ def leadership_target(state: ClusterState, listed: Membership) -> str | None:
     leaving = state.record.removing
     able = [
         name
-        for name in sorted(listed.remaining)
-        if name in listed.statuses
-        and not listed.statuses[name].is_learner
-        and name != listed.leader
-        and listed.caught_up(name)
+        for name in sorted(membership.remaining)
+        if name in membership.statuses
+        and not membership.statuses[name].is_learner
+        and name != membership.leader
+        and membership.caught_up(name)
         and (leaving is None or name != leaving.member)
     ]
 
@@ -75,7 +75,7 @@ def leadership_target(state: ClusterState, listed: Membership) -> str | None:
         return (
             not on_cordoned_node(state, name),
             volume_replacement_reason(state, name) is None,
-            listed.applied(name),
+            membership.applied(name),
         )
 
     return max(able, key=preference, default=None)
@@ -95,14 +95,14 @@ def has_image(state: ClusterState, joining: str) -> bool:
 
     Then its Pod needn't pull it first, which takes a second. Nodes report only some of their images.
     """
-    seen, spec = state.observed, state.spec
-    if isinstance(seen.nodes, Unknown) or spec.image.pull_policy == "Always":
+    observed, spec = state.observed, state.spec
+    if isinstance(observed.nodes, Unknown) or spec.image.pull_policy == "Always":
         return False
-    pod, claim = seen.pods.get(joining), seen.claims.get(joining)
+    pod, claim = observed.pods.get(joining), observed.claims.get(joining)
     name = (pod.node if pod is not None else None) or (claim.node if claim is not None else None)
     if name is None and claim is not None and claim.bound:
         return False
-    likely = tuple(seen.nodes.values()) if name is None else tuple(filter(None, (seen.nodes.get(name),)))
+    likely = tuple(observed.nodes.values()) if name is None else tuple(filter(None, (observed.nodes.get(name),)))
     return bool(likely) and all(image(spec) in node.images for node in likely)
 
 

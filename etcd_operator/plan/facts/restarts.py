@@ -72,41 +72,41 @@ def not_ready_reason(state: ClusterState, pod: Pod) -> str:
     return pod.not_ready_reason if since is not None and state.observed.at - since >= INJECTED_READY_WITHIN else ""
 
 
-def too_large_database(state: ClusterState, listed: Membership, member: str) -> int | None:
+def too_large_database(state: ClusterState, membership: Membership, member: str) -> int | None:
     """Return the size of the largest database in bytes if the member's next quota isn't larger; None if it is.
 
     The whole cluster would stop accepting writes as soon as one member had that quota.
     """
-    largest = max((status.db_size for status in listed.statuses.values()), default=0)
+    largest = max((status.db_size for status in membership.statuses.values()), default=0)
     return largest if tuning(state.spec_of(member)).quota <= largest else None
 
 
-def next_restart(state: ClusterState, listed: Membership) -> NextRestart | None:
+def next_restart(state: ClusterState, membership: Membership) -> NextRestart | None:
     """Return the next restart; None if all members are as specified, or if members are joining or leaving."""
-    if listed.unmanaged or listed.learners or state.record.removing is not None:
+    if membership.unmanaged or membership.learners or state.record.removing is not None:
         return None
     changed = {
         name: names
         for name in state.record.voters
-        if name in listed.voters
+        if name in membership.voters
         and (pod := state.observed.pods.get(name)) is not None
         and (names := state.changed_settings(pod))
         and not can_restart_now(state, pod)
         and not claim_terminating(state, name)
-        and too_large_database(state, listed, name) is None
+        and too_large_database(state, membership, name) is None
         # On a lost node, deleting a Pod stops nothing.
         and loss(state, name) is None
         and (pod.meta.deleting or node_outage(state, name) is None)
     }
     if not changed:
         return None
-    member = min(changed, key=lambda name: _turn(state, listed, name))
+    member = min(changed, key=lambda name: _turn(state, membership, name))
     others = [name for name in state.record.voters if name != member]
     # If clients can't reach the member anyway, the others only need to be back in etcd.
     hidden = bool(not_ready_reason(state, state.observed.pods[member]))
-    serving = {name for name in others if _serves(state, listed, name) or (hidden and _is_back(listed, name))}
-    awaited = tuple(name for name in others if name not in serving and member in listed.in_quorum)
-    soon = all(_is_about_to_serve(state, listed, name) for name in awaited)
+    serving = {name for name in others if _serves(state, membership, name) or (hidden and _is_back(membership, name))}
+    awaited = tuple(name for name in others if name not in serving and member in membership.in_quorum)
+    soon = all(_is_about_to_serve(state, membership, name) for name in awaited)
     may_stop_traffic = not awaited or (bool(serving) and soon and not _waited_long(state, member))
     return NextRestart(member, _reason(state, changed[member]), awaited, may_stop_traffic)
 
@@ -126,21 +126,21 @@ def _reason(state: ClusterState, changed: tuple[str, ...]) -> str:
 
 def is_next(state: ClusterState, member: str) -> bool:
     """Return whether the member is about to restart, so that clients should use other members."""
-    listed = state.membership
-    upcoming = None if listed is None else next_restart(state, listed)
-    if listed is None or upcoming is None or upcoming.member != member:
+    membership = state.membership
+    upcoming = None if membership is None else next_restart(state, membership)
+    if membership is None or upcoming is None or upcoming.member != member:
         return False
-    return upcoming.may_stop_traffic and quorum_remains(listed, member)
+    return upcoming.may_stop_traffic and quorum_remains(membership, member)
 
 
-def quorum_remains(listed: Membership, member: str) -> bool:
+def quorum_remains(membership: Membership, member: str) -> bool:
     """Return whether a quorum of healthy voters remains while `member` restarts. A single member just restarts."""
-    if member not in listed.in_quorum:
-        return len(listed.in_quorum) >= quorum(listed.size)
-    return listed.size == 1 or may_stop(listed.size, len(listed.remaining | {member}))
+    if member not in membership.in_quorum:
+        return len(membership.in_quorum) >= quorum(membership.size)
+    return membership.size == 1 or may_stop(membership.size, len(membership.remaining | {member}))
 
 
-def _turn(state: ClusterState, listed: Membership, name: str) -> tuple[bool, bool, bool, bool, str]:
+def _turn(state: ClusterState, membership: Membership, name: str) -> tuple[bool, bool, bool, bool, str]:
     """Return the sort key for the order of restarts.
 
     First come unhealthy members, then those that clients can't reach, then followers, then the leader. A member without
@@ -148,29 +148,29 @@ def _turn(state: ClusterState, listed: Membership, name: str) -> tuple[bool, boo
     """
     pod = state.observed.pods[name]
     return (
-        name in listed.in_quorum,
+        name in membership.in_quorum,
         not not_ready_reason(state, pod),
-        name == listed.leader,
+        name == membership.leader,
         pod.receives_traffic,
         name,
     )
 
 
-def _serves(state: ClusterState, listed: Membership, name: str) -> bool:
+def _serves(state: ClusterState, membership: Membership, name: str) -> bool:
     pod = state.observed.pods.get(name)
-    return pod is not None and pod.ready and pod.receives_traffic and _is_back(listed, name)
+    return pod is not None and pod.ready and pod.receives_traffic and _is_back(membership, name)
 
 
-def _is_about_to_serve(state: ClusterState, listed: Membership, name: str) -> bool:
+def _is_about_to_serve(state: ClusterState, membership: Membership, name: str) -> bool:
     """Return whether the member is back in etcd, and nothing is known that keeps its Pod from becoming ready."""
     pod = state.observed.pods.get(name)
     held_up = pod is None or bool(not_ready_reason(state, pod)) or node_outage(state, name) is not None
-    return _is_back(listed, name) and not held_up
+    return _is_back(membership, name) and not held_up
 
 
-def _is_back(listed: Membership, name: str) -> bool:
+def _is_back(membership: Membership, name: str) -> bool:
     """Return whether etcd has the member back, whether or not clients can reach it."""
-    return name in listed.remaining and listed.caught_up(name)
+    return name in membership.remaining and membership.caught_up(name)
 
 
 def all_fail(state: ClusterState) -> bool:
@@ -178,8 +178,8 @@ def all_fail(state: ClusterState) -> bool:
 
     The new settings may be the fix. A member that has lost its data or its Pod is a different case.
     """
-    record, seen = state.record, state.observed
-    pods = [seen.pods.get(name) for name in record.voters]
+    record, observed = state.record, state.observed
+    pods = [observed.pods.get(name) for name in record.voters]
     return state.membership is None and all(
         pod is not None
         and pod.running

@@ -10,22 +10,22 @@ if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState, Membership
 
 
-def version_blocker(state: ClusterState, listed: Membership | None) -> str | None:
+def version_blocker(state: ClusterState, membership: Membership | None) -> str | None:
     """Return why members can't change to the requested version now, and what to do; None if they can.
 
     Without a quorum, only going back is possible. It can't do harm: members that respond aren't touched, and a binary
     that is too old for its data exits.
     """
     record, target = state.record, parse_version(state.observed.cluster.spec.version)
-    if listed is None:
+    if membership is None:
         back = " or ".join(
             filter(
                 None, (record.previous_version, f"another release of etcd {minor_version(record.target_version or '')}")
             )
         )
         return None if _is_rollback(state) else f"there is no quorum: until there is one, only {back} can be requested"
-    unheard = sorted(name for name in listed.entries if name not in listed.statuses)
-    running = [running_version(status.version) for status in listed.statuses.values()]
+    unheard = sorted(name for name in membership.entries if name not in membership.statuses)
+    running = [running_version(status.version) for status in membership.statuses.values()]
     if not running:
         return f"the running versions are unknown: no response from {', '.join(unheard)}"
     why = upgrade_path_problem(running, target) or (None if target in running else unsafe_version_reason(state))
@@ -34,7 +34,7 @@ def version_blocker(state: ClusterState, listed: Membership | None) -> str | Non
     begun = [*running, parse_version(record.target_version)] if record.target_version is not None else running
     if min(begun).minor <= target.minor <= max(begun).minor:
         return None
-    return _unready(state, listed)
+    return _unready(state, membership)
 
 
 def unsafe_version_reason(state: ClusterState) -> str | None:
@@ -54,41 +54,41 @@ def _is_rollback(state: ClusterState) -> bool:
     return asked == record.previous_version or same
 
 
-def _unready(state: ClusterState, listed: Membership) -> str | None:
+def _unready(state: ClusterState, membership: Membership) -> str | None:
     """Return what must be fixed before another minor version starts, as etcd's upgrade guides require."""
     record = state.record
-    ready = listed.remaining & listed.serving
-    missing = sorted(name for name in (*record.voters, *listed.voters) if name not in ready)
+    ready = membership.remaining & membership.serving
+    missing = sorted(name for name in (*record.voters, *membership.voters) if name not in ready)
     if missing:
-        numbers = f"{len(listed.in_quorum)} of {listed.size} voters healthy"
+        numbers = f"{len(membership.in_quorum)} of {membership.size} voters healthy"
         return f"all members must be ready before the minor version changes: {numbers}; waiting for {missing[0]}"
-    if listed.learners or listed.unmanaged or record.joining or record.removing is not None:
+    if membership.learners or membership.unmanaged or record.joining or record.removing is not None:
         return "members are being added or removed: the minor version changes when that is done"
-    alarms = sorted({error.strip() for status in listed.statuses.values() for error in status.errors})
+    alarms = sorted({error.strip() for status in membership.statuses.values() for error in status.errors})
     return f"etcd reports {alarms[0]}: the minor version changes when that is fixed" if alarms else None
 
 
-def is_lower(listed: Membership, asked: str) -> bool:
+def is_lower(membership: Membership, asked: str) -> bool:
     """Return whether every member runs a higher minor version than `asked`."""
-    running = [running_version(status.version) for status in listed.statuses.values()]
+    running = [running_version(status.version) for status in membership.statuses.values()]
     return bool(running) and parse_version(asked).minor < min(running).minor
 
 
-def is_higher(listed: Membership, asked: str) -> bool:
+def is_higher(membership: Membership, asked: str) -> bool:
     """Return whether a member runs a lower minor version than `asked`."""
     return any(
-        running_version(status.version).minor < parse_version(asked).minor for status in listed.statuses.values()
+        running_version(status.version).minor < parse_version(asked).minor for status in membership.statuses.values()
     )
 
 
-def is_stored_for(listed: Membership, asked: str) -> bool:
+def is_stored_for(membership: Membership, asked: str) -> bool:
     """Return whether the data of all members has been converted for this version."""
     minor = minor_version(asked)
-    return listed.leader is not None and all(
+    return membership.leader is not None and all(
         minor_version(text) == minor
         for text in (
-            listed.statuses[listed.leader].downgrade_to,
-            *(status.storage_version for status in listed.statuses.values()),
+            membership.statuses[membership.leader].downgrade_to,
+            *(status.storage_version for status in membership.statuses.values()),
         )
     )
 

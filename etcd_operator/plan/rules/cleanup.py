@@ -55,8 +55,8 @@ def _removed_from_etcd(state: ClusterState, member: str) -> bool:
     """Return whether etcd is known not to list the member. Before bootstrap there is no list."""
     if not state.record.bootstrapped:
         return True
-    listed = state.membership
-    return listed is not None and state.etcd_member(member) is None
+    membership = state.membership
+    return membership is not None and state.etcd_member(member) is None
 
 
 def _unnamed(state: ClusterState) -> list[str]:
@@ -64,16 +64,16 @@ def _unnamed(state: ClusterState) -> list[str]:
 
     One with a bound claim may have data. It counts only if a quorum lists no member that it could be.
     """
-    seen, record = state.observed, state.record
+    observed, record = state.observed, state.record
     labelled = {
         view.meta.labels[MEMBER]
-        for objects in (seen.pods, seen.claims, seen.services, seen.secrets)
+        for objects in (observed.pods, observed.claims, observed.services, observed.secrets)
         for view in objects.values()
         if MEMBER in view.meta.labels
     }
     named = {*record.all_members, *(leaving.member for leaving in record.pending_cleanup)}
-    listed = state.membership
-    kept = set[str]() if listed is not None and not listed.unmanaged else _with_data(state)
+    membership = state.membership
+    kept = set[str]() if membership is not None and not membership.unmanaged else _with_data(state)
     return [name for name in sorted(labelled - kept - named) if _removed_from_etcd(state, name)]
 
 
@@ -82,12 +82,14 @@ def _with_data(state: ClusterState) -> set[str]:
 
 
 def _remains(state: ClusterState, leaving: PendingCleanup) -> bool:
-    seen, member = state.observed, leaving.member
-    claimed = member in seen.claims and not leaving.retain_volume
-    listed = state.record.bootstrapped and (
-        isinstance(seen.etcd.members, Unknown) or state.etcd_member(member) is not None
+    observed, member = state.observed, leaving.member
+    claimed = member in observed.claims and not leaving.retain_volume
+    in_etcd = state.record.bootstrapped and (
+        isinstance(observed.etcd.members, Unknown) or state.etcd_member(member) is not None
     )
-    return claimed or listed or any(member in objects for objects in (seen.pods, seen.services, seen.secrets))
+    return (
+        claimed or in_etcd or any(member in objects for objects in (observed.pods, observed.services, observed.secrets))
+    )
 
 
 def _deletions_of_removed(state: ClusterState, leaving: PendingCleanup) -> Iterator[Step]:
@@ -100,14 +102,14 @@ def _deletions_of_unnamed(state: ClusterState, member: str) -> Iterator[Step]:
 
 
 def _deletions(state: ClusterState, member: str, why: str, *, retain_volume: bool) -> Iterator[Step]:
-    seen = state.observed
-    if pod := seen.pods.get(member):
+    observed = state.observed
+    if pod := observed.pods.get(member):
         away = _node_is_away(state, pod)
         if not pod.meta.deleting or (away and not pod.meta.ending):
             yield Delete(Kind.POD, pod.meta, why, grace=0 if away else None)
         return
-    claims = {} if retain_volume else seen.claims
-    for kind, objects in ((Kind.CLAIM, claims), (Kind.SERVICE, seen.services), (Kind.SECRET, seen.secrets)):
+    claims = {} if retain_volume else observed.claims
+    for kind, objects in ((Kind.CLAIM, claims), (Kind.SERVICE, observed.services), (Kind.SECRET, observed.secrets)):
         found = objects.get(member)
         if found is not None and not found.meta.deleting:
             yield Delete(kind, found.meta, why)

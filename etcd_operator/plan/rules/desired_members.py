@@ -35,13 +35,13 @@ def sync_membership(state: ClusterState) -> Plan | None:
     The claim of a member is deleted only if the operator itself removed it. If a user did, they may still want the
     data.
     """
-    listed = state.membership
-    if listed is None:
+    membership = state.membership
+    if membership is None:
         return None
     record = state.record
-    votes = tuple(name for name in listed.voters if name not in record.voters)
-    removed = tuple(name for name in record.voters if _removed_from_etcd(state, listed, name))
-    dropped = tuple(name for name in record.joining if name not in listed.entries and _has_started(state, name))
+    votes = tuple(name for name in membership.voters if name not in record.voters)
+    removed = tuple(name for name in record.voters if _removed_from_etcd(state, membership, name))
+    dropped = tuple(name for name in record.joining if name not in membership.entries and _has_started(state, name))
     if not (votes or removed or dropped):
         return None
     keep = state.spec.storage.when_scaled is WhenScaled.RETAIN
@@ -63,12 +63,12 @@ def sync_membership(state: ClusterState) -> Plan | None:
     return save(Action.SYNC_MEMBERSHIP, "; ".join(words), settled)
 
 
-def _removed_from_etcd(state: ClusterState, listed: Membership, member: str) -> bool:
+def _removed_from_etcd(state: ClusterState, membership: Membership, member: str) -> bool:
     """Return whether etcd lists the member neither by its URL nor by its name or ID."""
     view = state.observed.etcd.views.get(member)
     own_id = 0 if view is None or isinstance(view.status, Unknown) else view.status.member_id
-    elsewhere = any(member == entry.name or own_id == entry.id for entry in listed.unmanaged)
-    return member not in listed.entries and not elsewhere
+    elsewhere = any(member == entry.name or own_id == entry.id for entry in membership.unmanaged)
+    return member not in membership.entries and not elsewhere
 
 
 def select_members(state: ClusterState) -> Plan | None:
@@ -77,66 +77,69 @@ def select_members(state: ClusterState) -> Plan | None:
     At most one member is being removed. It is chosen only if a quorum of healthy voters remains without it. If the
     reason disappears before etcd's list has changed, it stays.
     """
-    listed = state.membership
-    if listed is None or any(not entry.is_learner for entry in listed.unmanaged):
+    membership = state.membership
+    if membership is None or any(not entry.is_learner for entry in membership.unmanaged):
         return None
     record = state.record
-    wanted = _with_joining(state, listed, replace(record, removing=_removal(state, listed)))
+    wanted = _with_joining(state, membership, replace(record, removing=_removal(state, membership)))
     if wanted == record:
         return None
     return save(Action.SELECT_MEMBERS, _difference(record, wanted), wanted)
 
 
-def _removal(state: ClusterState, listed: Membership) -> Removal | None:
+def _removal(state: ClusterState, membership: Membership) -> Removal | None:
     """Return the member to remove now. A previous choice stays as long as its reason does."""
     record, spec = state.record, state.spec
-    if record.removing is not None and _still_holds(state, listed, record.removing):
+    if record.removing is not None and _still_holds(state, membership, record.removing):
         return record.removing
     if len(record.voters) > spec.replicas:
-        leaving = removal_candidate(state, listed)
-        if leaving is None or not can_remove(listed, leaving) or _is_new_replacement(state, listed, leaving):
+        leaving = removal_candidate(state, membership)
+        if leaving is None or not can_remove(membership, leaving) or _is_new_replacement(state, membership, leaving):
             return None
         too_many = f"spec.replicas is {spec.replicas}, and there are {len(record.voters)} members"
         why = volume_replacement_reason(state, leaving) or too_many
         return Removal(leaving, RemovalCause.SCALE_DOWN, why)
-    return _lost_member(state, listed) if may_remove_dead(listed.size, len(listed.in_quorum)) else None
+    return _lost_member(state, membership) if may_remove_dead(membership.size, len(membership.in_quorum)) else None
 
 
-def _lost_member(state: ClusterState, listed: Membership) -> Removal | None:
+def _lost_member(state: ClusterState, membership: Membership) -> Removal | None:
     for name in state.record.voters:
         lost = loss(state, name)
         if lost is not None and lost.due(state.observed.at):
             return Removal(name, lost.cause, lost.message)
-        why = _down_with_wrong_volume(state, listed, name)
+        why = _down_with_wrong_volume(state, membership, name)
         if why is not None:
             return Removal(name, RemovalCause.VOLUME_CHANGE, why)
     return None
 
 
-def _is_new_replacement(state: ClusterState, listed: Membership, member: str) -> bool:
+def _is_new_replacement(state: ClusterState, membership: Membership, member: str) -> bool:
     """Return whether `member` replaces one with an outdated volume, and has been a voter for seconds only."""
     pod = state.observed.pods.get(member)
     progressing = pod is not None and pod.problem is None and loss(state, member) is None
     others = any(volume_replacement_reason(state, name) for name in state.record.voters)
     return (
-        member not in listed.in_quorum and progressing and others and volume_replacement_reason(state, member) is None
+        member not in membership.in_quorum
+        and progressing
+        and others
+        and volume_replacement_reason(state, member) is None
     )
 
 
-def _down_with_wrong_volume(state: ClusterState, listed: Membership, member: str) -> str | None:
+def _down_with_wrong_volume(state: ClusterState, membership: Membership, member: str) -> str | None:
     """Return why a member that doesn't run is replaced because of its volume, although its data may be there.
 
     It never had one, or the user wants another one, for example because the disk is full.
     """
     pod = state.observed.pods.get(member)
-    if member in listed.in_quorum or pod is None or pod.problem is None:
+    if member in membership.in_quorum or pod is None or pod.problem is None:
         return None
     if waits_for_outdated_claim(state, member):
         return f"{member} waits for a volume that is no longer requested"
     return volume_replacement_reason(state, member)
 
 
-def _still_holds(state: ClusterState, listed: Membership, chosen: Removal) -> bool:
+def _still_holds(state: ClusterState, membership: Membership, chosen: Removal) -> bool:
     """Return whether there is still a reason to remove the member that was chosen before.
 
     Lost data doesn't come back. A healthy member isn't removed while another one is in a worse state, unless its Pod is
@@ -145,18 +148,18 @@ def _still_holds(state: ClusterState, listed: Membership, chosen: Removal) -> bo
     record, name = state.record, chosen.member
     match chosen.cause:
         case RemovalCause.SCALE_DOWN:
-            worse = name in listed.in_quorum and any(other not in listed.in_quorum for other in record.voters)
-            stops = is_stopping(state, name) or (can_remove(listed, name) and not worse)
+            worse = name in membership.in_quorum and any(other not in membership.in_quorum for other in record.voters)
+            stops = is_stopping(state, name) or (can_remove(membership, name) and not worse)
             return len(record.voters) > state.spec.replicas and stops
         case RemovalCause.DATA_LOST:
-            return name not in listed.in_quorum
+            return name not in membership.in_quorum
         case RemovalCause.NODE_LOST:
-            return name not in listed.in_quorum and not node_is_back(state, name)
+            return name not in membership.in_quorum and not node_is_back(state, name)
         case RemovalCause.VOLUME_CHANGE:
-            return _down_with_wrong_volume(state, listed, name) is not None
+            return _down_with_wrong_volume(state, membership, name) is not None
 
 
-def _with_joining(state: ClusterState, listed: Membership, record: MembershipRecord) -> MembershipRecord:
+def _with_joining(state: ClusterState, membership: Membership, record: MembershipRecord) -> MembershipRecord:
     """Return `record` with as many joining members as will be missing after the removal.
 
     While a member with an outdated volume is being replaced, that is one more: the new one votes first. Names of
@@ -164,11 +167,11 @@ def _with_joining(state: ClusterState, listed: Membership, record: MembershipRec
     """
 
     def by_progress(name: str) -> tuple[bool, bool]:
-        return name not in listed.learners, not _is_ready_to_join(state, name)
+        return name not in membership.learners, not _is_ready_to_join(state, name)
 
     remaining = len(record.voters) - (1 if record.removing is not None else 0)
     missing = max(state.spec.replicas + _surge(state, record) - remaining, 0)
-    viable = [name for name in record.joining if not _should_give_up(state, listed, record, name)]
+    viable = [name for name in record.joining if not _should_give_up(state, membership, record, name)]
     wanted = sorted(viable, key=by_progress)[:missing]
     kept = tuple(name for name in record.joining if name in wanted)
     given_up = tuple(PendingCleanup(name, retain_volume=False) for name in record.joining if name not in wanted)
@@ -184,7 +187,7 @@ def _surge(state: ClusterState, record: MembershipRecord) -> int:
     return 1 if any(volume_replacement_reason(state, name) for name in remaining) else 0
 
 
-def _should_give_up(state: ClusterState, listed: Membership, record: MembershipRecord, joining: str) -> bool:
+def _should_give_up(state: ClusterState, membership: Membership, record: MembershipRecord, joining: str) -> bool:
     """Return whether to give up on a joining member and create another one instead.
 
     That is so if its data or node is lost, if its volume isn't empty, or if it waits for an outdated claim. A learner
@@ -197,7 +200,7 @@ def _should_give_up(state: ClusterState, listed: Membership, record: MembershipR
     if problem is None:
         return False
     needed = record.removing is not None and record.removing.cause is not RemovalCause.SCALE_DOWN
-    return problem.cause is Cause.DATA_LOST or (needed and joining in listed.learners)
+    return problem.cause is Cause.DATA_LOST or (needed and joining in membership.learners)
 
 
 def _is_lost(state: ClusterState, member: str) -> bool:

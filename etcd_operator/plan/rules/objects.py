@@ -105,22 +105,22 @@ def add_to_service(state: ClusterState, *, clients_move: bool) -> Plan | None:
 
 
 def _missing(state: ClusterState) -> Iterator[Step]:
-    seen, identity, spec = state.observed, state.identity, state.spec
-    if identity.client_service not in seen.services:
+    observed, identity, spec = state.observed, state.identity, state.spec
+    if identity.client_service not in observed.services:
         yield Create(Kind.SERVICE, identity.client_service, client_service(identity), "what applications connect to")
-    if identity.disruption_budget not in seen.budgets:
+    if identity.disruption_budget not in observed.budgets:
         budget = disruption_budget(identity, voters=_voters(state) or len(state.record.voters))
         yield Create(Kind.BUDGET, identity.disruption_budget, budget, "it keeps a quorum running during drains")
     for member in state.record.all_members:
-        if member not in seen.services:
+        if member not in observed.services:
             yield Create(Kind.SERVICE, member, member_service(identity, member), f"the stable address of {member}")
-        if member not in seen.claims and (may_bootstrap(state, member) or state.record.restoring):
+        if member not in observed.claims and (may_bootstrap(state, member) or state.record.restoring):
             yield Create(Kind.CLAIM, member, member_claim(identity, member, spec.storage), f"the data of {member}")
-        claim = seen.claims.get(member)
+        claim = observed.claims.get(member)
         if (
             claim is not None
             and volume_lost_before_use(state, member)
-            and member not in seen.pods
+            and member not in observed.pods
             and not claim.meta.deleting
         ):
             yield Delete(Kind.CLAIM, claim.meta, f"the volume of {member} is gone, and it had no data yet")
@@ -206,10 +206,10 @@ def _voters(state: ClusterState) -> int | None:
     """Return how many members vote, or will in a moment; None while etcd can't be reached."""
     if not state.record.bootstrapped:
         return len(state.record.voters)
-    listed = state.membership
-    if listed is None:
+    membership = state.membership
+    if membership is None:
         return None
-    return listed.size + (1 if promotable(state, listed) is not None else 0)
+    return membership.size + (1 if promotable(state, membership) is not None else 0)
 
 
 _EXPAND = Action.EXPAND_VOLUMES
@@ -241,15 +241,15 @@ def _answers(state: ClusterState, member: str) -> bool:
 
 
 def _may_serve(state: ClusterState, member: str) -> bool:
-    listed = state.etcd_member(member)
+    entry = state.etcd_member(member)
     leaving = state.record.removing
     return (
         state.record.accepts_clients
         and (leaving is None or leaving.member != member)
         and not is_next(state, member)
-        and listed is not None
-        and listed.started
-        and not listed.is_learner
+        and entry is not None
+        and entry.started
+        and not entry.is_learner
         and _answers(state, member)
         and bootstrap_disabled(state, member)
         and not _is_unmarked(state, member)

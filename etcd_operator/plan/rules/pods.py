@@ -36,7 +36,7 @@ def request_volume_check(state: ClusterState) -> Plan | None:
     A Pod that starts on its data has no start check, which would take a second. The link on the volume protects it as
     well, but can't say what is wrong.
     """
-    seen, record = state.observed, state.record
+    observed, record = state.observed, state.record
     kept = tuple(
         old
         for old in record.volume_checks
@@ -45,7 +45,7 @@ def request_volume_check(state: ClusterState) -> Plan | None:
     found = tuple(
         VolumeCheck(name, pod.meta.uid)
         for name in record.all_members
-        if (pod := seen.pods.get(name)) is not None
+        if (pod := observed.pods.get(name)) is not None
         and pod.problem is not None
         and pod.problem.cause is Cause.VOLUME_CHECK_PENDING
         and all(old.member != name for old in kept)
@@ -65,8 +65,8 @@ def _has_recovered(state: ClusterState, member: str) -> bool:
 
 
 def _is_healthy(state: ClusterState, member: str) -> bool:
-    listed = state.membership
-    return listed is not None and member in listed.in_quorum
+    membership = state.membership
+    return membership is not None and member in membership.in_quorum
 
 
 def ensure_pods(state: ClusterState) -> Plan | None:
@@ -91,12 +91,12 @@ def ensure_pods(state: ClusterState) -> Plan | None:
 
 def wait_for_members(state: ClusterState) -> Plan | None:
     """Report members that are starting or don't respond when there is nothing to do but wait."""
-    listed = state.membership
-    silent = [name for name in state.record.voters if listed is None or name not in listed.serving]
+    membership = state.membership
+    silent = [name for name in state.record.voters if membership is None or name not in membership.serving]
     if not state.record.bootstrapped or not silent:
         return None
     plan = Plan(Action.WAIT_FOR_MEMBERS, f"waiting for {', '.join(silent)} to be ready", state.record)
-    soon = listed is not None and listed.reads_ok.issuperset(silent)
+    soon = membership is not None and membership.reads_ok.issuperset(silent)
     return replace(plan, requeue_after=REQUEUE_SOON) if soon else plan
 
 
@@ -128,8 +128,8 @@ def _running(state: ClusterState, member: str) -> bool:
 
 
 def _steps(state: ClusterState, member: str) -> Iterator[Step]:
-    seen, identity = state.observed, state.identity
-    pod, claim = seen.pods.get(member), seen.claims.get(member)
+    observed, identity = state.observed, state.identity
+    pod, claim = observed.pods.get(member), observed.claims.get(member)
     if why := _make_room_reason(state, member):
         # Its volume is empty, and may be bound to that node. Only the Pod shows that, so the claim is deleted first.
         unused = not state.record.accepts_clients and claim is not None and not claim.meta.deleting
@@ -141,7 +141,9 @@ def _steps(state: ClusterState, member: str) -> Iterator[Step]:
         reason = _wrong(state, member, pod)
         if reason and not pod.meta.deleting:
             yield Delete(Kind.POD, pod.meta, reason)
-    elif claim is not None and not claim.meta.deleting and member in seen.secrets and _addresses_known(state, member):
+    elif (
+        claim is not None and not claim.meta.deleting and member in observed.secrets and _addresses_known(state, member)
+    ):
         start = _start(state, member)
         if start is not None:
             spec, leaving = state.spec_of(member), leaving_members(state)
@@ -195,11 +197,11 @@ def _needs_volume_check(state: ClusterState, pod: Pod) -> str | None:
 
 def _make_room_reason(state: ClusterState, member: str) -> str | None:
     """Return why a joining member must make room: it may have the place of a voter, for which it is waiting."""
-    record, seen = state.record, state.observed
+    record, observed = state.record, state.observed
     if state.membership is not None or member not in record.joining or bootstrap_disabled(state, member):
         return None
     for voter in record.voters:
-        pod = seen.pods.get(voter) or seen.restore_pods.get(voter)
+        pod = observed.pods.get(voter) or observed.restore_pods.get(voter)
         if pod is not None and pod.problem is not None and pod.problem.cause is Cause.UNSCHEDULABLE:
             return f"there is no place for {voter}, which has to start first"
     return None
@@ -222,15 +224,15 @@ def _needs_image_pull(state: ClusterState, pod: Pod) -> str | None:
 
 def _peers_unreachable(state: ClusterState, pod: Pod) -> str | None:
     """Return why a joining member's Pod can never start: none of the members that it asks serves, but others do."""
-    listed = state.membership
+    membership = state.membership
     if (
-        listed is None
+        membership is None
         or not pod.start_check_running
         or not pod.start_check_peers
-        or len(listed.in_quorum) < quorum(listed.size)
+        or len(membership.in_quorum) < quorum(membership.size)
     ):
         return None
-    urls = {url for name in listed.in_quorum for url in listed.voters[name].peer_urls}
+    urls = {url for name in membership.in_quorum for url in membership.voters[name].peer_urls}
     return f"{pod.member} only knows unhealthy members" if urls.isdisjoint(pod.start_check_peers) else None
 
 
@@ -244,12 +246,12 @@ def _start(state: ClusterState, member: str) -> FirstStart | Restart | None:
     record = state.record
     if not record.bootstrapped and record.restore is None and member not in record.joining:
         return FirstStart(InitialClusterState.NEW, peers=tuple(name for name in record.voters if name != member))
-    listed = state.membership
-    if listed is None and member in record.joining and not bootstrap_disabled(state, member):
+    membership = state.membership
+    if membership is None and member in record.joining and not bootstrap_disabled(state, member):
         return None if record.bootstrapped else FirstStart(InitialClusterState.EXISTING, peers=record.voters)
-    if listed is None or not may_bootstrap(state, member):
+    if membership is None or not may_bootstrap(state, member):
         return Restart(check_volume=record.volume_check(member) is not None)
-    peers = tuple(name for name in sorted(listed.in_quorum) if name != member)
+    peers = tuple(name for name in sorted(membership.in_quorum) if name != member)
     if not peers:
         return None
     pull = member not in record.joining or not has_image(state, member)

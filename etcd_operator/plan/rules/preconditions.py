@@ -122,20 +122,20 @@ def _bootstrapped_once(state: ClusterState) -> str:
 
     While a cluster is restored, its first members have such Secrets from the beginning, also if they are given up.
     """
-    seen, given_up = state.observed, {each.member for each in state.record.pending_cleanup}
-    for name in seen.secrets:
+    observed, given_up = state.observed, {each.member for each in state.record.pending_cleanup}
+    for name in observed.secrets:
         if state.record.restore is None and name not in given_up and bootstrap_disabled(state, name):
             return f"Secret {name}"
-    return next((f"Pod {pod.meta.name}" for pod in seen.pods.values() if pod.receives_traffic), "")
+    return next((f"Pod {pod.meta.name}" for pod in observed.pods.values() if pod.receives_traffic), "")
 
 
 def _remains(state: ClusterState) -> str:
-    seen = state.observed
+    observed = state.observed
     found = (
-        ("claim", seen.claims),
-        ("Pod", seen.pods),
-        ("Secret", seen.secrets),
-        ("Service", seen.services),
-        ("budget", seen.budgets),
+        ("claim", observed.claims),
+        ("Pod", observed.pods),
+        ("Secret", observed.secrets),
+        ("Service", observed.services),
+        ("budget", observed.budgets),
     )
     return next((f"{kind} {min(objects)}" for kind, objects in found if objects), "")

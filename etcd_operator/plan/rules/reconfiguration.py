@@ -46,37 +46,37 @@ REQUEUE_NODE_OUTAGE = 5.0
 
 def reconfigure(state: ClusterState) -> Plan | None:
     """Return the next change of etcd's members, or what it waits for; None if the members are as specified."""
-    listed = state.membership
-    if listed is None or listed.unmanaged:
+    membership = state.membership
+    if membership is None or membership.unmanaged:
         return None
     record = state.record
-    if listed.learners:
-        return _learner(state, listed)
-    if record.removing is not None and record.removing.member in listed.voters:
-        return _removal(state, listed, record.removing)
-    addition = _addition(state, listed) if record.joining else None
+    if membership.learners:
+        return _learner(state, membership)
+    if record.removing is not None and record.removing.member in membership.voters:
+        return _removal(state, membership, record.removing)
+    addition = _addition(state, membership) if record.joining else None
     if addition is not None and addition.steps:
         return addition
-    return _leadership_transfer(state, listed) or addition or _await_node(state)
+    return _leadership_transfer(state, membership) or addition or _await_node(state)
 
 
-def _learner(state: ClusterState, listed: Membership) -> Plan:
-    unwanted = [name for name in listed.learners if name not in state.record.joining]
+def _learner(state: ClusterState, membership: Membership) -> Plan:
+    unwanted = [name for name in membership.learners if name not in state.record.joining]
     if unwanted:
         why = f"learner {unwanted[0]} is no longer needed"
-        return act(state, Action.REMOVE_LEARNER, Remove(unwanted[0], listed.learners[unwanted[0]].id, why))
-    name = promotable(state, listed)
+        return act(state, Action.REMOVE_LEARNER, Remove(unwanted[0], membership.learners[unwanted[0]].id, why))
+    name = promotable(state, membership)
     if name is None:
-        first = next(iter(listed.learners))
+        first = next(iter(membership.learners))
         reason = f"waiting for learner {first} to catch up with the leader"
         return wait(state, Action.PROMOTE_LEARNER, reason, soon=_is_progressing(state, first))
     budget = state.observed.budgets.get(state.identity.disruption_budget)
-    if budget is None or budget.min_available < quorum(listed.size + 1):
+    if budget is None or budget.min_available < quorum(membership.size + 1):
         return wait(
             state, Action.PROMOTE_LEARNER, f"{name} is promoted when the disruption budget counts it", soon=True
         )
     why = f"{name} has caught up and becomes a voter"
-    return act(state, Action.PROMOTE_LEARNER, Promote(name, listed.learners[name].id, why))
+    return act(state, Action.PROMOTE_LEARNER, Promote(name, membership.learners[name].id, why))
 
 
 def _is_progressing(state: ClusterState, member: str) -> bool:
@@ -84,37 +84,39 @@ def _is_progressing(state: ClusterState, member: str) -> bool:
     return pod is not None and pod.problem is None
 
 
-def _removal(state: ClusterState, listed: Membership, leaving: Removal) -> Plan | None:
+def _removal(state: ClusterState, membership: Membership, leaving: Removal) -> Plan | None:
     if leaving.cause is not RemovalCause.SCALE_DOWN:
-        return _replacement(state, listed, leaving)
+        return _replacement(state, membership, leaving)
     name = leaving.member
-    removal = Remove(name, listed.voters[name].id, f"removing {name}: {leaving.message}")
-    if name in listed.in_quorum:
-        return _graceful_removal(state, listed, removal)
-    return act(state, Action.SCALE_DOWN, removal) if may_remove_dead(listed.size, len(listed.in_quorum)) else None
+    removal = Remove(name, membership.voters[name].id, f"removing {name}: {leaving.message}")
+    if name in membership.in_quorum:
+        return _graceful_removal(state, membership, removal)
+    return (
+        act(state, Action.SCALE_DOWN, removal) if may_remove_dead(membership.size, len(membership.in_quorum)) else None
+    )
 
 
-def _graceful_removal(state: ClusterState, listed: Membership, removal: Remove) -> Plan | None:
+def _graceful_removal(state: ClusterState, membership: Membership, removal: Remove) -> Plan | None:
     """Remove a healthy member gracefully: it transfers leadership, gets no new clients, stops, and is then removed.
 
     So each of its clients is asked to reconnect, and reaches a member that stays.
     """
     name = removal.member
-    if name == listed.leader:
-        target = leadership_target(state, listed)
+    if name == membership.leader:
+        target = leadership_target(state, membership)
         if target is None:
             return wait(state, Action.SCALE_DOWN, f"{name} leads, and no other voter can take over", soon=True)
-        return act(state, Action.SCALE_DOWN, transfer_leadership(listed, target, f"{name} is being removed"))
-    pod, remaining = state.observed.pods.get(name), len(listed.remaining | {name})
+        return act(state, Action.SCALE_DOWN, transfer_leadership(membership, target, f"{name} is being removed"))
+    pod, remaining = state.observed.pods.get(name), len(membership.remaining | {name})
     if pod is not None and pod.meta.deleting:
         return wait_for_stop(state, Action.SCALE_DOWN, name, f"waiting for {name} to stop")
-    if not may_remove_healthy(listed.size, remaining):
+    if not may_remove_healthy(membership.size, remaining):
         return None
     lasting = LONG_TRAFFIC_STOP_DELAY if _changes_again(state) else TRAFFIC_STOP_DELAY
     if pod is not None and (stopping := stop_traffic(state, Action.SCALE_DOWN, pod, lasting=lasting)):
         return stopping
     step: Step = removal
-    if pod is not None and may_stop(listed.size, remaining):
+    if pod is not None and may_stop(membership.size, remaining):
         step = Delete(Kind.POD, pod.meta, removal.why)
     return act(state, Action.SCALE_DOWN, step)
 
@@ -127,15 +129,15 @@ def _changes_again(state: ClusterState) -> bool:
     return len(state.record.voters) % 2 == 0 or bool(state.record.pending_cleanup)
 
 
-def _replacement(state: ClusterState, listed: Membership, leaving: Removal) -> Plan | None:
+def _replacement(state: ClusterState, membership: Membership, leaving: Removal) -> Plan | None:
     """Remove an unhealthy member when its replacement is ready, or earlier if the replacement needs its place."""
     name, record = leaving.member, state.record
-    if name in listed.in_quorum or not may_remove_dead(listed.size, len(listed.in_quorum)):
+    if name in membership.in_quorum or not may_remove_dead(membership.size, len(membership.in_quorum)):
         return None
     removal = Remove(
         name,
-        listed.voters[name].id,
-        f"removing {name}: {leaving.message}; {len(listed.in_quorum)} of {listed.size} voters healthy",
+        membership.voters[name].id,
+        f"removing {name}: {leaving.message}; {len(membership.in_quorum)} of {membership.size} voters healthy",
     )
     if not record.joining or any(is_ready_to_join(state, joining) for joining in record.joining):
         return act(state, Action.REPLACE_MEMBER, removal)
@@ -151,11 +153,11 @@ def _replacement(state: ClusterState, listed: Membership, leaving: Removal) -> P
     return wait(state, Action.REPLACE_MEMBER, message)
 
 
-def _addition(state: ClusterState, listed: Membership) -> Plan | None:
+def _addition(state: ClusterState, membership: Membership) -> Plan | None:
     ready = [name for name in state.record.joining if is_ready_to_join(state, name)]
     if not ready:
         return wait(state, Action.ADD_MEMBER, f"waiting for {', '.join(state.record.joining)} to be ready")
-    if len(listed.remaining) < needed_to_add(listed.size):
+    if len(membership.remaining) < needed_to_add(membership.size):
         return None
     name = ready[0]
     secret = state.observed.secrets.get(name)
@@ -165,15 +167,17 @@ def _addition(state: ClusterState, listed: Membership) -> Plan | None:
     return act(state, Action.ADD_MEMBER, AddLearner(name, url, f"{name} is ready to join"))
 
 
-def _leadership_transfer(state: ClusterState, listed: Membership) -> Plan | None:
+def _leadership_transfer(state: ClusterState, membership: Membership) -> Plan | None:
     """Transfer leadership away from a cordoned node, so that the drain causes no election."""
-    if listed.leader is None or not on_cordoned_node(state, listed.leader):
+    if membership.leader is None or not on_cordoned_node(state, membership.leader):
         return None
-    target = leadership_target(state, listed)
+    target = leadership_target(state, membership)
     if target is None or on_cordoned_node(state, target):
         return None
     return act(
-        state, Action.MOVE_LEADER, transfer_leadership(listed, target, f"the node of {listed.leader} is cordoned")
+        state,
+        Action.MOVE_LEADER,
+        transfer_leadership(membership, target, f"the node of {membership.leader} is cordoned"),
     )
 
 

@@ -317,23 +317,25 @@ def _deletion(state: ClusterState, pod: RestorePod, why: str) -> Delete | None:
 
 def disarm_alarms(state: ClusterState) -> Plan | None:
     """Clear the alarms that came with the backup. Those members no longer exist, and no client has written yet."""
-    listed, record = state.membership, state.record
-    if record.restore is None or record.accepts_clients or listed is None or listed.leader is None:
+    membership, record = state.membership, state.record
+    if record.restore is None or record.accepts_clients or membership is None or membership.leader is None:
         return None
     alarms = state.observed.etcd.alarms
     if not alarms:
         return None
     why = f"the alarm {', '.join(alarms)} came with the backup"
-    return act(state, Action.DISARM_ALARMS, DisarmAlarms(listed.leader, why))
+    return act(state, Action.DISARM_ALARMS, DisarmAlarms(membership.leader, why))
 
 
 def complete_restore(state: ClusterState) -> Plan | None:
     """Let clients connect once two members have the data, or the only one, so that each write is on two disks."""
-    listed, record = state.membership, state.record
-    if record.restore is None or record.accepts_clients or listed is None or state.observed.etcd.alarms:
+    membership, record = state.membership, state.record
+    if record.restore is None or record.accepts_clients or membership is None or state.observed.etcd.alarms:
         return None
-    if len(listed.in_quorum) < min(2, state.spec.replicas):
+    if len(membership.in_quorum) < min(2, state.spec.replicas):
         return None
     complete = replace(record.restore, phase=RestorePhase.COMPLETE, copies=())
-    why = f"{record.restore.path} is restored: {len(listed.in_quorum)} members have its data, and clients can connect"
+    why = (
+        f"{record.restore.path} is restored: {len(membership.in_quorum)} members have its data, and clients can connect"
+    )
     return save(Action.COMPLETE_RESTORE, why, replace(record, restore=complete))

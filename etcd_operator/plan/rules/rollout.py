@@ -24,30 +24,30 @@ _ACTION = Action.ROLLING_RESTART
 
 def restart_next(state: ClusterState) -> Plan | None:
     """Restart the next outdated member, or wait until that is possible; None if all are as specified."""
-    listed = state.membership
-    following = None if listed is None else next_restart(state, listed)
-    if listed is None or following is None:
+    membership = state.membership
+    following = None if membership is None else next_restart(state, membership)
+    if membership is None or following is None:
         return None
     member = following.member
     if state.observed.pods[member].meta.deleting:
         return wait_for_stop(state, _ACTION, member, f"waiting for {member} to stop: {following.message}")
     if not following.may_stop_traffic:
         return _awaiting(state, following)
-    if not quorum_remains(listed, member):
-        return wait(state, _ACTION, f"{member} doesn't restart yet ({following.message}): {_numbers(listed)}")
-    return _in_turn(state, listed, following)
+    if not quorum_remains(membership, member):
+        return wait(state, _ACTION, f"{member} doesn't restart yet ({following.message}): {_numbers(membership)}")
+    return _in_turn(state, membership, following)
 
 
-def _in_turn(state: ClusterState, listed: Membership, following: NextRestart) -> Plan | None:
+def _in_turn(state: ClusterState, membership: Membership, following: NextRestart) -> Plan | None:
     """Stop traffic to the member, wait for the others, and delete its Pod."""
     member, pod = following.member, state.observed.pods[following.member]
-    others_serve = member in listed.in_quorum and listed.size > 1
+    others_serve = member in membership.in_quorum and membership.size > 1
     # Clients may reach a member that the operator can't.
-    if (others_serve or pod.ready) and pod.receives_traffic and listed.size > 1:
+    if (others_serve or pod.ready) and pod.receives_traffic and membership.size > 1:
         return stop_traffic(state, _ACTION, pod, lasting=LONG_TRAFFIC_STOP_DELAY)
     if following.awaited:
         return _awaiting(state, following)
-    before = _before(state, listed, pod) if others_serve else None
+    before = _before(state, membership, pod) if others_serve else None
     why = f"{member} restarts: {following.message}"
     return before or act(state, _ACTION, Delete(Kind.POD, pod.meta, why))
 
@@ -62,13 +62,13 @@ def _awaiting(state: ClusterState, following: NextRestart) -> Plan | None:
     return wait(state, _ACTION, reason, soon=any(pod.running and not pod.receives_traffic for pod in pods))
 
 
-def _before(state: ClusterState, listed: Membership, pod: Pod) -> Plan | None:
+def _before(state: ClusterState, membership: Membership, pod: Pod) -> Plan | None:
     """Return what must happen before a member without traffic stops; None if it can stop."""
-    target = leadership_target(state, listed) if pod.member == listed.leader else None
+    target = leadership_target(state, membership) if pod.member == membership.leader else None
     if target is not None:
-        return act(state, _ACTION, transfer_leadership(listed, target, f"{pod.member} restarts"))
+        return act(state, _ACTION, transfer_leadership(membership, target, f"{pod.member} restarts"))
     return stop_traffic(state, _ACTION, pod, lasting=LONG_TRAFFIC_STOP_DELAY)
 
 
-def _numbers(listed: Membership) -> str:
-    return f"{len(listed.in_quorum)} of {listed.size} voters healthy, quorum is {quorum(listed.size)}"
+def _numbers(membership: Membership) -> str:
+    return f"{len(membership.in_quorum)} of {membership.size} voters healthy, quorum is {quorum(membership.size)}"

@@ -42,16 +42,16 @@ _DOWN = Action.PREPARE_DOWNGRADE
 
 def set_version(state: ClusterState) -> Plan | None:
     """Record the requested version: before bootstrap any, afterwards one to which there is a safe way."""
-    record, asked, listed = state.record, state.observed.cluster.spec.version, state.membership
-    corrected = _corrected(state, listed)
+    record, asked, membership = state.record, state.observed.cluster.spec.version, state.membership
+    corrected = _corrected(state, membership)
     if corrected is not None or not record.voters or record.target_version == asked:
         return corrected
-    if record.bootstrapped and (version_blocker(state, listed) is not None or needs_backup(state)):
+    if record.bootstrapped and (version_blocker(state, membership) is not None or needs_backup(state)):
         return None
-    if listed is not None and is_lower(listed, asked) and not is_stored_for(listed, asked):
+    if membership is not None and is_lower(membership, asked) and not is_stored_for(membership, asked):
         return None
-    oldest = _oldest(record, listed, asked)
-    if listed is not None and is_higher(listed, asked) and needs_snapshot(oldest, parse_version(asked)):
+    oldest = _oldest(record, membership, asked)
+    if membership is not None and is_higher(membership, asked) and needs_snapshot(oldest, parse_version(asked)):
         if not record.force_snapshots:
             return save(Action.PREPARE_UPGRADE, _preparing(record, asked), replace(record, force_snapshots=True))
         if not _have_snapshots(state):
@@ -67,7 +67,7 @@ def set_version(state: ClusterState) -> Plan | None:
     return save(Action.SET_VERSION, _message(record.target_version, asked), accepted)
 
 
-def _corrected(state: ClusterState, listed: Membership | None) -> Plan | None:
+def _corrected(state: ClusterState, membership: Membership | None) -> Plan | None:
     """Return a correction that the record needs before anything is decided from it; None if it needs none.
 
     If it has no version, as after its loss, it gets the running one. A lower version is dropped if no member runs it
@@ -76,13 +76,13 @@ def _corrected(state: ClusterState, listed: Membership | None) -> Plan | None:
     """
     record = state.record
     if record.bootstrapped and record.target_version is None:
-        found = _running(state, listed)
+        found = _running(state, membership)
         words = f"members run etcd {found}"
         return None if found is None else save(Action.SET_VERSION, words, replace(record, target_version=found))
-    if listed is not None and (why := _given_up(state, listed)):
-        lowest = str(min(running_version(status.version) for status in listed.statuses.values()))
+    if membership is not None and (why := _given_up(state, membership)):
+        lowest = str(min(running_version(status.version) for status in membership.statuses.values()))
         return save(Action.SET_VERSION, why, replace(record, target_version=lowest, previous_version=None))
-    if listed is not None and _is_over(state, listed):
+    if membership is not None and _is_over(state, membership):
         words = (
             f"every member runs etcd {record.target_version}: going back to {record.previous_version} now requires a "
             "downgrade"
@@ -94,38 +94,38 @@ def _corrected(state: ClusterState, listed: Membership | None) -> Plan | None:
     return None
 
 
-def _running(state: ClusterState, listed: Membership | None) -> str | None:
+def _running(state: ClusterState, membership: Membership | None) -> str | None:
     """Return the lowest version that members run, or without answers, that Pods were created with; None if unknown."""
-    if listed is not None and listed.statuses:
-        found = [running_version(status.version) for status in listed.statuses.values()]
+    if membership is not None and membership.statuses:
+        found = [running_version(status.version) for status in membership.statuses.values()]
     else:
         made = (made_of(pod.meta.annotations.get(APPLIED_SETTINGS, "")) for pod in state.observed.pods.values())
         found = [running_version(version) for version in made if version is not None]
     return str(min(found)) if found else None
 
 
-def _given_up(state: ClusterState, listed: Membership) -> str | None:
+def _given_up(state: ClusterState, membership: Membership) -> str | None:
     """Return why the running version replaces the recorded one; None if it doesn't."""
     accepted = state.record.target_version
     if accepted is None:
         return None
-    if _is_obsolete(state, listed, accepted):
+    if _is_obsolete(state, membership, accepted):
         return f"no member runs etcd {accepted} any more, and no data has its format"
-    if _is_superseded(state, listed, accepted):
+    if _is_superseded(state, membership, accepted):
         return f"no member runs etcd {accepted} yet, and {state.observed.cluster.spec.version} is requested"
     return None
 
 
-def _is_obsolete(state: ClusterState, listed: Membership, accepted: str) -> bool:
+def _is_obsolete(state: ClusterState, membership: Membership, accepted: str) -> bool:
     """Return whether each member serves with data of a higher version than the recorded one, or doesn't start.
 
     A member that doesn't start is no objection: the recorded version may be the reason.
     """
-    unheard = {*state.record.voters, *listed.voters} - listed.serving
+    unheard = {*state.record.voters, *membership.voters} - membership.serving
     return (
         all(_is_down(state, name) for name in unheard)
-        and is_lower(listed, accepted)
-        and not is_stored_for(listed, accepted)
+        and is_lower(membership, accepted)
+        and not is_stored_for(membership, accepted)
     )
 
 
@@ -140,14 +140,14 @@ def _is_down(state: ClusterState, member: str) -> bool:
     return pod is not None and pod.problem is not None and not (pod.running or pod.etcd_just_exited)
 
 
-def _is_superseded(state: ClusterState, listed: Membership, accepted: str) -> bool:
+def _is_superseded(state: ClusterState, membership: Membership, accepted: str) -> bool:
     """Return whether no member runs the recorded minor version yet, and another one is requested by now."""
-    running = {minor_version(status.version) for status in listed.statuses.values()}
+    running = {minor_version(status.version) for status in membership.statuses.values()}
     begun = {*running, minor_version(state.observed.cluster.spec.version)}
-    return listed.serving >= {*state.record.voters, *listed.voters} and minor_version(accepted) not in begun
+    return membership.serving >= {*state.record.voters, *membership.voters} and minor_version(accepted) not in begun
 
 
-def _is_over(state: ClusterState, listed: Membership) -> bool:
+def _is_over(state: ClusterState, membership: Membership) -> bool:
     """Return whether all members run the recorded minor version, so that none has data of the previous one."""
     record = state.record
     if (
@@ -156,8 +156,8 @@ def _is_over(state: ClusterState, listed: Membership) -> bool:
         or minor_version(record.previous_version) == minor_version(record.target_version)
     ):
         return False
-    running = {minor_version(status.version) for status in listed.statuses.values()}
-    all_serve = listed.serving >= {*record.voters, *listed.voters}
+    running = {minor_version(status.version) for status in membership.statuses.values()}
+    all_serve = membership.serving >= {*record.voters, *membership.voters}
     return all_serve and running == {minor_version(record.target_version)}
 
 
@@ -176,16 +176,16 @@ def prepare_downgrade(state: ClusterState) -> Plan | None:
 
     None if there is nothing to do, or if something prevents that version.
     """
-    listed, asked = state.membership, state.observed.cluster.spec.version
-    if listed is None or listed.leader is None:
+    membership, asked = state.membership, state.observed.cluster.spec.version
+    if membership is None or membership.leader is None:
         return None
-    prepares = listed.statuses[listed.leader].downgrade_to
-    if is_lower(listed, asked) and version_blocker(state, listed) is None:
-        return _store_for(state, listed, asked)
-    running = [running_version(status.version) for status in listed.statuses.values()]
+    prepares = membership.statuses[membership.leader].downgrade_to
+    if is_lower(membership, asked) and version_blocker(state, membership) is None:
+        return _store_for(state, membership, asked)
+    running = [running_version(status.version) for status in membership.statuses.values()]
     possible = upgrade_path_problem(running, parse_version(asked)) is None
     wanted = {minor_version(state.record.target_version or asked), *((minor_version(asked),) if possible else ())}
-    return _end_job(state, listed.leader, prepares) if prepares and minor_version(prepares) not in wanted else None
+    return _end_job(state, membership.leader, prepares) if prepares and minor_version(prepares) not in wanted else None
 
 
 def _end_job(state: ClusterState, leader: str, prepares: str) -> Plan:
@@ -194,28 +194,30 @@ def _end_job(state: ClusterState, leader: str, prepares: str) -> Plan:
     return act(state, _DOWN, Downgrade(leader, None, why))
 
 
-def _store_for(state: ClusterState, listed: Membership, asked: str) -> Plan | None:
+def _store_for(state: ClusterState, membership: Membership, asked: str) -> Plan | None:
     """Start the conversion, or wait until all members have finished it; None when they have."""
-    leader, minor = listed.leader, minor_version(asked)
-    prepares = "" if leader is None else minor_version(listed.statuses[leader].downgrade_to)
+    leader, minor = membership.leader, minor_version(asked)
+    prepares = "" if leader is None else minor_version(membership.statuses[leader].downgrade_to)
     if leader is not None and prepares and prepares != minor:
         return _end_job(state, leader, prepares)
     if leader is not None and not prepares:
         why = f"members convert their data so that etcd {minor} can read it, before one of them runs {asked}"
         return act(state, _DOWN, Downgrade(leader, minor, why))
-    if is_stored_for(listed, asked):
+    if is_stored_for(membership, asked):
         return None
-    waiting = sorted(name for name, status in listed.statuses.items() if minor_version(status.storage_version) != minor)
+    waiting = sorted(
+        name for name, status in membership.statuses.items() if minor_version(status.storage_version) != minor
+    )
     return wait(state, _DOWN, f"waiting for {', '.join(waiting)} to convert their data for etcd {minor}", soon=True)
 
 
-def _oldest(record: MembershipRecord, listed: Membership | None, asked: str) -> Version | None:
+def _oldest(record: MembershipRecord, membership: Membership | None, asked: str) -> Version | None:
     """Return the lowest version whose entries the logs may contain from now on; None if unknown.
 
     If all members have read their logs with a version that can't read entries of 3.5, there are none.
     """
-    if listed is not None and listed.serving >= listed.voters.keys():
-        lowest = min(running_version(status.version) for status in listed.statuses.values())
+    if membership is not None and membership.serving >= membership.voters.keys():
+        lowest = min(running_version(status.version) for status in membership.statuses.values())
         if lowest >= READS_NONE_OF_3_5:
             return min(lowest, parse_version(asked))
     if record.oldest_log_version is None:

@@ -91,11 +91,13 @@ async def test_a_patch_changes_only_the_given_values_and_removes_null_ones(kube:
 
 
 async def test_a_patch_of_a_recreated_object_is_a_conflict(kube: KubeClient, namespace: str) -> None:
-    seen = await kube.create(Kind.SECRET, namespace, a_secret())
-    await kube.delete(Kind.SECRET, namespace, "orders-client", precondition=as_seen(seen))
+    observed = await kube.create(Kind.SECRET, namespace, a_secret())
+    await kube.delete(Kind.SECRET, namespace, "orders-client", precondition=as_seen(observed))
     recreated = await kube.create(Kind.SECRET, namespace, a_secret())
     with pytest.raises(Conflict):
-        await kube.patch(Kind.SECRET, namespace, "orders-client", {"data": {"a": "Mw=="}}, precondition=as_seen(seen))
+        await kube.patch(
+            Kind.SECRET, namespace, "orders-client", {"data": {"a": "Mw=="}}, precondition=as_seen(observed)
+        )
     assert await kube.get(Kind.SECRET, namespace, "orders-client") == recreated
 
 
@@ -103,38 +105,42 @@ async def test_a_status_patch_of_a_recreated_cluster_is_a_conflict(
     kube: KubeClient, namespace: str, apiserver: ApiServer
 ) -> None:
     apiserver.install(DEFINITION)
-    seen = await kube.create(Kind.CLUSTER, namespace, a_cluster())
-    await kube.delete(Kind.CLUSTER, namespace, "orders", precondition=as_seen(seen))
+    observed = await kube.create(Kind.CLUSTER, namespace, a_cluster())
+    await kube.delete(Kind.CLUSTER, namespace, "orders", precondition=as_seen(observed))
     recreated = await kube.create(Kind.CLUSTER, namespace, a_cluster())
     patch = {"status": {"phase": "Running"}}
     with pytest.raises(Conflict):
-        await kube.patch(Kind.CLUSTER, namespace, "orders", patch, precondition=as_seen(seen), status=True)
+        await kube.patch(Kind.CLUSTER, namespace, "orders", patch, precondition=as_seen(observed), status=True)
     assert await kube.get(Kind.CLUSTER, namespace, "orders") == recreated
 
 
 async def test_a_patch_without_a_resource_version_is_not_sent(connection: Connection, namespace: str) -> None:
-    seen = await connection.kube.create(Kind.SECRET, namespace, a_secret())
+    observed = await connection.kube.create(Kind.SECRET, namespace, a_secret())
     connection.calls.clear()
-    held = Precondition(seen["metadata"]["uid"])
+    held = Precondition(observed["metadata"]["uid"])
     with pytest.raises(ValueError, match="resourceVersion"):
         await connection.kube.patch(Kind.SECRET, namespace, "orders-client", {"data": {}}, precondition=held)
     assert connection.calls == []
 
 
 async def test_a_patch_of_a_changed_object_is_a_conflict(kube: KubeClient, namespace: str) -> None:
-    seen = await kube.create(Kind.SECRET, namespace, a_secret())
-    now = await kube.patch(Kind.SECRET, namespace, "orders-client", {"data": {"a": "Mw=="}}, precondition=as_seen(seen))
+    observed = await kube.create(Kind.SECRET, namespace, a_secret())
+    now = await kube.patch(
+        Kind.SECRET, namespace, "orders-client", {"data": {"a": "Mw=="}}, precondition=as_seen(observed)
+    )
     with pytest.raises(Conflict):
-        await kube.patch(Kind.SECRET, namespace, "orders-client", {"data": {"a": "NA=="}}, precondition=as_seen(seen))
+        await kube.patch(
+            Kind.SECRET, namespace, "orders-client", {"data": {"a": "NA=="}}, precondition=as_seen(observed)
+        )
     assert await kube.get(Kind.SECRET, namespace, "orders-client") == now
 
 
 async def test_a_patch_that_changes_nothing_keeps_the_resource_version(kube: KubeClient, namespace: str) -> None:
-    seen = await kube.create(Kind.SECRET, namespace, a_secret())
+    observed = await kube.create(Kind.SECRET, namespace, a_secret())
     found = await kube.patch(
-        Kind.SECRET, namespace, "orders-client", {"data": {"a": "MQ=="}}, precondition=as_seen(seen)
+        Kind.SECRET, namespace, "orders-client", {"data": {"a": "MQ=="}}, precondition=as_seen(observed)
     )
-    assert found["metadata"]["resourceVersion"] == seen["metadata"]["resourceVersion"]
+    assert found["metadata"]["resourceVersion"] == observed["metadata"]["resourceVersion"]
 
 
 async def test_a_patch_of_a_deleted_object_raises_not_found(kube: KubeClient, namespace: str) -> None:
@@ -144,12 +150,12 @@ async def test_a_patch_of_a_deleted_object_raises_not_found(kube: KubeClient, na
 
 
 async def test_owners_can_be_added_and_removed(kube: KubeClient, namespace: str) -> None:
-    seen = await kube.create(Kind.SECRET, namespace, a_secret())
+    observed = await kube.create(Kind.SECRET, namespace, a_secret())
     owner = {"apiVersion": "etcd-operator.dev/v1alpha1", "kind": "EtcdCluster", "name": "orders", "uid": "u-1"}
     for owners in ([owner], []):
         patch = {"metadata": {"ownerReferences": owners}}
-        seen = await kube.patch(Kind.SECRET, namespace, "orders-client", patch, precondition=as_seen(seen))
-        assert seen["metadata"].get("ownerReferences", []) == owners
+        observed = await kube.patch(Kind.SECRET, namespace, "orders-client", patch, precondition=as_seen(observed))
+        assert observed["metadata"].get("ownerReferences", []) == owners
 
 
 async def test_an_object_is_only_deleted_if_its_uid_matches(kube: KubeClient, namespace: str) -> None:
@@ -162,10 +168,10 @@ async def test_an_object_is_only_deleted_if_its_uid_matches(kube: KubeClient, na
 
 
 async def test_a_changed_object_is_not_deleted_if_a_resource_version_is_given(kube: KubeClient, namespace: str) -> None:
-    seen = await kube.create(Kind.SECRET, namespace, a_secret())
-    await kube.patch(Kind.SECRET, namespace, "orders-client", {"data": {"a": "Mw=="}}, precondition=as_seen(seen))
+    observed = await kube.create(Kind.SECRET, namespace, a_secret())
+    await kube.patch(Kind.SECRET, namespace, "orders-client", {"data": {"a": "Mw=="}}, precondition=as_seen(observed))
     with pytest.raises(Conflict):
-        await kube.delete(Kind.SECRET, namespace, "orders-client", precondition=as_seen(seen))
+        await kube.delete(Kind.SECRET, namespace, "orders-client", precondition=as_seen(observed))
 
 
 async def test_deleting_a_missing_object_raises_not_found(kube: KubeClient, namespace: str) -> None:

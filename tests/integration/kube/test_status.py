@@ -53,19 +53,19 @@ async def written(kube: KubeClient, body: Json, status: Json) -> Json:
     )
 
 
-@pytest.mark.parametrize("seen", OBSERVATIONS.values(), ids=OBSERVATIONS)
-async def test_the_status_is_stored_as_written(kube: KubeClient, namespace: str, seen: Observation) -> None:
+@pytest.mark.parametrize("observed", OBSERVATIONS.values(), ids=OBSERVATIONS)
+async def test_the_status_is_stored_as_written(kube: KubeClient, namespace: str, observed: Observation) -> None:
     body = await kube.create(Kind.CLUSTER, namespace, a_cluster())
-    wanted = status_of(seen)
+    wanted = status_of(observed)
     stored = (await written(kube, body, wanted))["status"]
     assert stored == wanted
-    assert document.patch(stored, status_of(with_status(seen, stored))) == {}
+    assert document.patch(stored, status_of(with_status(observed, stored))) == {}
 
 
 async def test_a_new_status_leaves_no_fields_of_the_old_one(kube: KubeClient, namespace: str) -> None:
     body = await kube.create(Kind.CLUSTER, namespace, a_cluster())
-    for seen in (STABLE, not_responding(STABLE), without(STABLE, Kind.CLAIM, MEMBERS[1]), STABLE):
-        wanted = status_of(with_status(seen, body.get("status", {})))
+    for observed in (STABLE, not_responding(STABLE), without(STABLE, Kind.CLAIM, MEMBERS[1]), STABLE):
+        wanted = status_of(with_status(observed, body.get("status", {})))
         body = await written(kube, body, wanted)
         assert body["status"] == wanted
 

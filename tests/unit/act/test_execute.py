@@ -46,9 +46,9 @@ def kube() -> FakeKube:
     return FakeKube()
 
 
-async def do(kube: FakeKube, step: Step, seen: Observation | None = None) -> None:
-    seen = seen or an_observation(Stage.OBJECTS_CREATED)
-    await Executor(kube, MembershipExecutor(FakeEtcd(), seen, lambda: 10.0), seen).execute(step)
+async def do(kube: FakeKube, step: Step, observed: Observation | None = None) -> None:
+    observed = observed or an_observation(Stage.OBJECTS_CREATED)
+    await Executor(kube, MembershipExecutor(FakeEtcd(), observed, lambda: 10.0), observed).execute(step)
 
 
 def secret(kube: FakeKube, name: str) -> dict[str, bytes]:
@@ -71,9 +71,9 @@ async def test_an_existing_object_is_never_adopted(kube: FakeKube) -> None:
 
 async def test_an_object_is_patched_only_if_it_has_not_changed_since_the_read(kube: FakeKube) -> None:
     stored = kube.put(Kind.SERVICE, object_json(Kind.SERVICE, a_meta("orders")))["metadata"]
-    seen = a_meta("orders")
+    observed = a_meta("orders")
     with pytest.raises(Conflict):
-        await do(kube, Patch(Kind.SERVICE, seen, {"metadata": {"labels": {"a": "b"}}}, "test"))
+        await do(kube, Patch(Kind.SERVICE, observed, {"metadata": {"labels": {"a": "b"}}}, "test"))
     current = _identity(stored)
     await do(kube, Patch(Kind.SERVICE, current, {"metadata": {"labels": {"a": "b"}}}, "test"))
     assert kube.objects[Kind.SERVICE, "shop", "orders"]["metadata"]["labels"]["a"] == "b"
@@ -147,15 +147,15 @@ async def test_the_secret_of_a_ca_has_the_labels_and_the_owner_of_the_cluster(ku
 
 
 async def test_the_secret_of_a_member_has_all_planned_keys_and_valid_certificates(kube: FakeKube) -> None:
-    seen = an_observation(Stage.OBJECTS_CREATED)
-    step = secret_step(decide(seen), MEMBER)
-    await do(kube, step, seen)
+    observed = an_observation(Stage.OBJECTS_CREATED)
+    step = secret_step(decide(observed), MEMBER)
+    await do(kube, step, observed)
     data = secret(kube, MEMBER)
     assert data.keys() == {
         *("peer.crt", "peer.key", "peer-ca.crt", "server.crt", "server.key", "client-ca.crt", "initial-cluster"),
     }
     for certificate in step.wanted.certificates:
-        bundle = seen.secrets[certificate.ca_secret].data["ca.crt"]
+        bundle = observed.secrets[certificate.ca_secret].data["ca.crt"]
         pair = pki.KeyPair(data[f"{certificate.prefix}.crt"], data[f"{certificate.prefix}.key"])
         names = certificate.names
         assert (
@@ -167,18 +167,18 @@ async def test_the_secret_of_a_member_has_all_planned_keys_and_valid_certificate
 
 
 async def test_the_private_key_of_a_ca_is_in_no_other_secret(kube: FakeKube) -> None:
-    seen = an_observation(Stage.OBJECTS_CREATED)
-    for step in decide(seen).steps:
-        await do(kube, step, seen)
-    keys = {seen.secrets[name].data["tls.key"] for name in (IDENTITY.peer_ca_secret, IDENTITY.client_ca_secret)}
+    observed = an_observation(Stage.OBJECTS_CREATED)
+    for step in decide(observed).steps:
+        await do(kube, step, observed)
+    keys = {observed.secrets[name].data["tls.key"] for name in (IDENTITY.peer_ca_secret, IDENTITY.client_ca_secret)}
     for _, _, name in kube.objects:
         assert keys.isdisjoint(secret(kube, name).values())
 
 
 async def test_valid_certificates_are_kept_when_the_initial_cluster_changes(kube: FakeKube) -> None:
-    seen = _stored(kube, an_observation(Stage.BOOTSTRAPPED))
+    observed = _stored(kube, an_observation(Stage.BOOTSTRAPPED))
     before = secret(kube, MEMBER)
-    await do(kube, secret_step(decide(seen), MEMBER), seen)
+    await do(kube, secret_step(decide(observed), MEMBER), observed)
     after = secret(kube, MEMBER)
     assert after["initial-cluster"] != before["initial-cluster"]
     assert {key: value for key, value in after.items() if key != "initial-cluster"} == {
@@ -188,9 +188,9 @@ async def test_valid_certificates_are_kept_when_the_initial_cluster_changes(kube
 
 async def test_only_the_invalid_certificate_is_replaced(kube: FakeKube) -> None:
     stable = an_observation(Stage.STABLE)
-    seen = _stored(kube, having(stable, with_data(stable.secrets[MEMBER], {"peer.crt": b"garbage"})))
+    observed = _stored(kube, having(stable, with_data(stable.secrets[MEMBER], {"peer.crt": b"garbage"})))
     before = secret(kube, MEMBER)
-    await do(kube, secret_step(decide(seen), MEMBER), seen)
+    await do(kube, secret_step(decide(observed), MEMBER), observed)
     after = secret(kube, MEMBER)
     assert x509.load_pem_x509_certificate(after["peer.crt"])
     assert after["peer.key"] != before["peer.key"]
@@ -198,24 +198,24 @@ async def test_only_the_invalid_certificate_is_replaced(kube: FakeKube) -> None:
 
 
 async def test_a_secret_that_has_changed_since_the_read_is_not_written(kube: FakeKube) -> None:
-    seen = _stored(kube, an_observation(Stage.BOOTSTRAPPED))
-    step = secret_step(decide(seen), MEMBER)
+    observed = _stored(kube, an_observation(Stage.BOOTSTRAPPED))
+    step = secret_step(decide(observed), MEMBER)
     kube.put(Kind.SECRET, kube.objects[Kind.SECRET, "shop", MEMBER])
     with pytest.raises(Conflict):
-        await do(kube, step, seen)
+        await do(kube, step, observed)
 
 
 async def test_keys_that_users_add_to_a_secret_are_kept(kube: FakeKube) -> None:
     bootstrapped = an_observation(Stage.BOOTSTRAPPED)
-    seen = _stored(kube, having(bootstrapped, with_data(bootstrapped.secrets[MEMBER], {"note": b"mine"})))
-    await do(kube, secret_step(decide(seen), MEMBER), seen)
+    observed = _stored(kube, having(bootstrapped, with_data(bootstrapped.secrets[MEMBER], {"note": b"mine"})))
+    await do(kube, secret_step(decide(observed), MEMBER), observed)
     assert secret(kube, MEMBER)["note"] == b"mine"
 
 
-def _stored(kube: FakeKube, seen: Observation) -> Observation:
-    """Store the Secrets of `seen` in `kube`, and return `seen` with their new UIDs and resourceVersions."""
-    for found in seen.secrets.values():
+def _stored(kube: FakeKube, observed: Observation) -> Observation:
+    """Store the Secrets of `observed` in `kube`, and return `observed` with their new UIDs and resourceVersions."""
+    for found in observed.secrets.values():
         about = kube.put(Kind.SECRET, secret_json(found))["metadata"]
         meta = replace(found.meta, uid=about["uid"], resource_version=about["resourceVersion"])
-        seen = having(seen, replace(a_secret(found.meta.name, found.data), meta=meta))
-    return seen
+        observed = having(observed, replace(a_secret(found.meta.name, found.data), meta=meta))
+    return observed

@@ -52,16 +52,16 @@ def an_etcd(*members: Member, leader: str = A) -> FakeEtcd:
     )
 
 
-async def do(etcd: FakeEtcd, step: EtcdStep, *, seen: Observation = SEEN, left: float = 10.0) -> None:
-    """Execute one step that was planned from `seen`, with `left` seconds until the Lease expires."""
-    members = MembershipExecutor(etcd, seen, lambda: left)
-    await Executor(FakeKube(), members, seen).execute(step)
+async def do(etcd: FakeEtcd, step: EtcdStep, *, observed: Observation = SEEN, left: float = 10.0) -> None:
+    """Execute one step that was planned from `observed`, with `left` seconds until the Lease expires."""
+    members = MembershipExecutor(etcd, observed, lambda: left)
+    await Executor(FakeKube(), members, observed).execute(step)
 
 
 @each_step
 async def test_each_change_is_sent_once_to_the_leader(step: EtcdStep, call: tuple[str, str | int]) -> None:
     etcd = an_etcd(leader=B)
-    await do(etcd, step, seen=led_by(SEEN, B))
+    await do(etcd, step, observed=led_by(SEEN, B))
     assert etcd.changes == [(B, *call)]
 
 
@@ -114,33 +114,35 @@ LEADERLESS: dict[str, Observation] = {
 
 
 @each_leader_step
-@pytest.mark.parametrize("seen", [*LEADERLESS.values(), not_responding(SEEN)], ids=[*LEADERLESS, "no member responds"])
+@pytest.mark.parametrize(
+    "observed", [*LEADERLESS.values(), not_responding(SEEN)], ids=[*LEADERLESS, "no member responds"]
+)
 async def test_a_change_for_the_leader_is_not_sent_if_the_leader_is_unavailable(
-    step: EtcdStep, call: tuple[str, str | int], seen: Observation
+    step: EtcdStep, call: tuple[str, str | int], observed: Observation
 ) -> None:
     etcd = an_etcd()
     with pytest.raises(StaleStepError, match="leader doesn't respond"):
-        await do(etcd, step, seen=seen)
+        await do(etcd, step, observed=observed)
     assert (etcd.changes, etcd.asked) == ([], [])
     assert call
 
 
 @each_other_step
-@pytest.mark.parametrize("seen", LEADERLESS.values(), ids=LEADERLESS)
+@pytest.mark.parametrize("observed", LEADERLESS.values(), ids=LEADERLESS)
 async def test_other_changes_are_sent_to_a_healthy_member_if_the_leader_is_unavailable(
-    step: EtcdStep, call: tuple[str, str | int], seen: Observation
+    step: EtcdStep, call: tuple[str, str | int], observed: Observation
 ) -> None:
     etcd = an_etcd()
-    await do(etcd, step, seen=seen)
+    await do(etcd, step, observed=observed)
     assert [change[1:] for change in etcd.changes] == [call]
-    assert seen.etcd.views[etcd.changes[0][0]].healthy
+    assert observed.etcd.views[etcd.changes[0][0]].healthy
 
 
 @each_other_step
 async def test_no_change_is_sent_while_no_member_is_healthy(step: EtcdStep, call: tuple[str, str | int]) -> None:
     etcd = an_etcd()
     with pytest.raises(StaleStepError):
-        await do(etcd, step, seen=not_responding(SEEN))
+        await do(etcd, step, observed=not_responding(SEEN))
     assert etcd.changes == []
     assert call
 
@@ -149,7 +151,7 @@ async def test_no_change_is_sent_if_the_member_list_is_unknown() -> None:
     etcd = an_etcd()
     unread = replace(SEEN, etcd=replace(SEEN.etcd, members=Unknown("no quorum")))
     with pytest.raises(StaleStepError, match="member list has changed"):
-        await do(etcd, Remove(C, 8, "it left"), seen=unread)
+        await do(etcd, Remove(C, 8, "it left"), observed=unread)
     assert etcd.changes == []
 
 
@@ -187,7 +189,7 @@ async def test_another_member_is_asked_if_the_leader_reports_an_unhealthy_cluste
 ) -> None:
     etcd = an_etcd(leader=B)
     etcd.refusal, etcd.rejecting_changes = UNHEALTHY_CLUSTER, {B}
-    await do(etcd, step, seen=led_by(SEEN, B))
+    await do(etcd, step, observed=led_by(SEEN, B))
     assert etcd.changes == [(B, *call), (A, *call)]
 
 

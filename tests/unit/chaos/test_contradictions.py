@@ -33,16 +33,16 @@ ONE, TWO, THREE, FOUR = MEMBERS[:4]
 STABLE = an_observation(Stage.STABLE)
 
 
-def status_at(seen: Observation) -> dict[str, Any]:
+def status_at(observed: Observation) -> dict[str, Any]:
     """Return the status that the operator writes at this moment."""
-    return status_of(seen, Plan(Action.STABLE, "everything is as specified", seen.cluster.record))
+    return status_of(observed, Plan(Action.STABLE, "everything is as specified", observed.cluster.record))
 
 
-def answers(seen: Observation) -> dict[str, Answer]:
+def answers(observed: Observation) -> dict[str, Answer]:
     """Return the members' answers at this moment."""
     found = {}
-    for name, view in seen.etcd.views.items():
-        pod = seen.pods[name]
+    for name, view in observed.etcd.views.items():
+        pod = observed.pods[name]
         found[name] = Answer(
             status=None if isinstance(view.status, Unknown) else view.status,
             listed=None if isinstance(view.agreed, Unknown) else view.agreed.members,
@@ -52,25 +52,25 @@ def answers(seen: Observation) -> dict[str, Answer]:
     return found
 
 
-def late(seen: Observation) -> dict[str, Answer]:
+def late(observed: Observation) -> dict[str, Answer]:
     """Return the answers of the same members if none of them answers at once."""
-    return {name: Answer(None, None, None, each.admitted) for name, each in answers(seen).items()}
+    return {name: Answer(None, None, None, each.admitted) for name, each in answers(observed).items()}
 
 
-def without_quorum(seen: Observation, *dead: str) -> Observation:
-    """Return `seen` where the `dead` members don't respond, and the others have no quorum and no leader."""
+def without_quorum(observed: Observation, *dead: str) -> Observation:
+    """Return `observed` where the `dead` members don't respond, and the others have no quorum and no leader."""
     no_list = Unknown("etcdserver: no leader")
-    seen = not_responding(seen, *dead)
-    for name in seen.etcd.views.keys() - {*dead}:
-        seen = reporting(seen, name, leader_id=0)
-    views = {name: replace(view, agreed=no_list) for name, view in seen.etcd.views.items()}
-    return replace(seen, etcd=replace(seen.etcd, views=views, members=no_list))
+    observed = not_responding(observed, *dead)
+    for name in observed.etcd.views.keys() - {*dead}:
+        observed = reporting(observed, name, leader_id=0)
+    views = {name: replace(view, agreed=no_list) for name, view in observed.etcd.views.items()}
+    return replace(observed, etcd=replace(observed.etcd, views=views, members=no_list))
 
 
-def unready(seen: Observation, *members: str) -> Observation:
+def unready(observed: Observation, *members: str) -> Observation:
     for name in members:
-        seen = having(seen, replace(seen.pods[name], ready=False))
-    return seen
+        observed = having(observed, replace(observed.pods[name], ready=False))
+    return observed
 
 
 LEARNING = with_learner(with_joining(STABLE, FOUR), FOUR)
@@ -98,20 +98,20 @@ MOMENTS = {
 }
 
 
-@pytest.mark.parametrize("seen", MOMENTS.values(), ids=MOMENTS)
-def test_the_operators_own_status_contradicts_nothing(seen: Observation) -> None:
-    assert contradictions(status_at(seen), answers(seen)) == frozenset()
+@pytest.mark.parametrize("observed", MOMENTS.values(), ids=MOMENTS)
+def test_the_operators_own_status_contradicts_nothing(observed: Observation) -> None:
+    assert contradictions(status_at(observed), answers(observed)) == frozenset()
 
 
-@pytest.mark.parametrize("seen", MOMENTS.values(), ids=MOMENTS)
-def test_late_answers_contradict_nothing(seen: Observation) -> None:
-    members = {**late(STABLE), **late(seen)}
+@pytest.mark.parametrize("observed", MOMENTS.values(), ids=MOMENTS)
+def test_late_answers_contradict_nothing(observed: Observation) -> None:
+    members = {**late(STABLE), **late(observed)}
     assert contradictions(status_at(STABLE), members) == frozenset()
 
 
-@pytest.mark.parametrize("seen", MOMENTS.values(), ids=MOMENTS)
-def test_an_empty_status_contradicts_nothing(seen: Observation) -> None:
-    assert contradictions({}, answers(seen)) == frozenset()
+@pytest.mark.parametrize("observed", MOMENTS.values(), ids=MOMENTS)
+def test_an_empty_status_contradicts_nothing(observed: Observation) -> None:
+    assert contradictions({}, answers(observed)) == frozenset()
 
 
 def contradictions_between(reported: Observation, actual: Observation) -> set[str]:
@@ -260,8 +260,8 @@ def test_the_text_of_a_contradiction_does_not_depend_on_the_phase() -> None:
 
 def test_only_voters_determine_the_leader() -> None:
     two = a_member(TWO).id
-    seen = reporting(reporting(reporting(LEARNING, ONE, leader_id=0), TWO, leader_id=two), FOUR, leader_id=two)
-    assert contradictions_between(LEARNING, seen) == set()
+    observed = reporting(reporting(reporting(LEARNING, ONE, leader_id=0), TWO, leader_id=two), FOUR, leader_id=two)
+    assert contradictions_between(LEARNING, observed) == set()
 
 
 def test_a_learner_does_not_contradict_the_conditions() -> None:

@@ -167,9 +167,9 @@ def test_the_run_ends_if_a_fault_can_never_be_undone() -> None:
     assert world.said[-1] == "stopped: the cluster doesn't recover"
 
 
-def recovered(kind: Kind, seen: ClusterView, *, done: float = 10.0, undone: float | None = 20.0) -> bool:
+def recovered(kind: Kind, observed: ClusterView, *, done: float = 10.0, undone: float | None = 20.0) -> bool:
     record = InjectedFault(Target(fault(1, kind, seconds=10.0), pod="operator-1"), "operator-1_x", done, undone)
-    return record.recovered_by(seen)
+    return record.recovered_by(observed)
 
 
 KINDS: Sequence[Kind] = sorted(Kind)

@@ -99,8 +99,11 @@ def test_the_pick_selects_one_of_the_members_in_the_order_of_their_names() -> No
 
 
 def test_only_a_member_with_the_fewest_restarts_is_killed() -> None:
-    seen = view(restarts={"a": 2, "b": 1, "c": 1})
-    assert {victim(choose_target(fault(Kind.KILL, pick=pick), seen, (), NODES)) for pick in (0.0, 0.99)} == {"b", "c"}
+    observed = view(restarts={"a": 2, "b": 1, "c": 1})
+    assert {victim(choose_target(fault(Kind.KILL, pick=pick), observed, (), NODES)) for pick in (0.0, 0.99)} == {
+        "b",
+        "c",
+    }
 
 
 @pytest.mark.parametrize("kind", sorted(OF_A_MEMBER | OF_ADMISSION))
@@ -121,23 +124,23 @@ def test_while_a_member_is_down_only_its_own_node_gets_a_fault(kind: Kind) -> No
 
 
 def test_two_of_five_members_may_have_a_fault_but_not_three() -> None:
-    seen, first = view(voters="abcde", healthy="abcde", asked=5), busy(Kind.SCALE)
+    observed, first = view(voters="abcde", healthy="abcde", asked=5), busy(Kind.SCALE)
     second = busy(Kind.KILL, "a")
-    assert isinstance(choose_target(fault(Kind.KILL, pick=0.5), seen, [first, second], NODES), Target)
+    assert isinstance(choose_target(fault(Kind.KILL, pick=0.5), observed, [first, second], NODES), Target)
     assert isinstance(
-        choose_target(fault(Kind.KILL), seen, [first, second, busy(Kind.DELETE_POD, "b")], NODES), NotPossible
+        choose_target(fault(Kind.KILL), observed, [first, second, busy(Kind.DELETE_POD, "b")], NODES), NotPossible
     )
 
 
 def test_a_node_with_a_majority_of_the_voters_gets_no_fault() -> None:
-    seen = view(nodes={"a": "one", "b": "two", "c": "two"})
+    observed = view(nodes={"a": "one", "b": "two", "c": "two"})
     for pick in (0.0, 0.99):
-        assert victim(choose_target(fault(Kind.POWER_CUT, pick=pick), seen, (), NODES)) == "one"
+        assert victim(choose_target(fault(Kind.POWER_CUT, pick=pick), observed, (), NODES)) == "one"
 
 
 def test_a_node_without_voters_gets_no_fault() -> None:
-    seen = view(nodes={"a": "one", "b": "two", "c": "two"})
-    assert victim(choose_target(fault(Kind.FREEZE, pick=0.99), seen, (), NODES)) == "one"
+    observed = view(nodes={"a": "one", "b": "two", "c": "two"})
+    assert victim(choose_target(fault(Kind.FREEZE, pick=0.99), observed, (), NODES)) == "one"
 
 
 def test_the_control_plane_is_never_off_for_long() -> None:
@@ -147,12 +150,12 @@ def test_the_control_plane_is_never_off_for_long() -> None:
 
 @pytest.mark.parametrize("kind", [Kind.LOSE_VOLUME, Kind.LOSE_NODE, Kind.PARTITION_ALL])
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [view(asked=5), view(others=1), view(healthy="ab"), view(nodes={"a": "one", "b": "two"}), view(ending="b")],
     ids=["too few members", "a learner", "an unhealthy member", "a missing Pod", "a Pod that is being deleted"],
 )
-def test_data_or_the_entire_network_is_lost_only_in_a_healthy_cluster(kind: Kind, seen: ClusterView) -> None:
-    assert isinstance(choose_target(fault(kind), seen, (), NODES), NotPossible)
+def test_data_or_the_entire_network_is_lost_only_in_a_healthy_cluster(kind: Kind, observed: ClusterView) -> None:
+    assert isinstance(choose_target(fault(kind), observed, (), NODES), NotPossible)
 
 
 @pytest.mark.parametrize("kind", sorted(set(Kind) - OF_THE_OPERATOR))
@@ -201,15 +204,15 @@ SIGHTS = st.builds(
 
 
 @given(SIGHTS, st.lists(st.sampled_from(list(Kind)), max_size=8), st.floats(0, 1, exclude_max=True))
-def test_no_combination_of_faults_affects_the_quorum(seen: ClusterView, kinds: list[Kind], pick: float) -> None:
+def test_no_combination_of_faults_affects_the_quorum(observed: ClusterView, kinds: list[Kind], pick: float) -> None:
     """The only exception is the time in which all nodes are cut apart."""
     under_way: list[Target] = []
     for kind in kinds:
-        found = choose_target(fault(kind, pick=pick), seen, under_way, NODES)
+        found = choose_target(fault(kind, pick=pick), observed, under_way, NODES)
         if isinstance(found, NotPossible):
             continue
         under_way.append(found)
         affected = frozenset[str]().union(
             *(each.members for each in under_way if each.fault.kind is not Kind.PARTITION_ALL)
         )
-        assert not found.members or found.fault.kind is Kind.PARTITION_ALL or seen.has_quorum_without(affected)
+        assert not found.members or found.fault.kind is Kind.PARTITION_ALL or observed.has_quorum_without(affected)

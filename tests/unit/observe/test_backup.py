@@ -158,9 +158,9 @@ async def test_reasons_that_only_events_have_are_reported(events: list[Json], po
     for number, event in enumerate(events):
         involved = {"involvedObject": {"uid": "p" if pods else "j"}, "type": "Warning"}
         kube.put(Kind.CORE_EVENT, {**event, **involved, "metadata": {"name": f"{number}", "namespace": "shop"}})
-    seen = await observe_backup(kube, namespace=IDENTITY.namespace, name=name, now=NOW)
-    assert seen.job is not None
-    assert seen.job.error == error
+    observed = await observe_backup(kube, namespace=IDENTITY.namespace, name=name, now=NOW)
+    assert observed.job is not None
+    assert observed.job.error == error
 
 
 @pytest.mark.parametrize(

@@ -60,14 +60,14 @@ NOT_READY_PODS: dict[str, tuple[Json, str]] = {
 
 @pytest.mark.parametrize(("body", "words"), NOT_READY_PODS.values(), ids=NOT_READY_PODS)
 def test_a_pod_has_the_reason_why_it_is_not_ready_although_etcd_is(body: Json, words: str) -> None:
-    seen = parse.pod(body)
-    assert (seen.running, seen.etcd_ready, seen.ready, seen.problem) == (True, True, False, None)
-    assert seen.not_ready_reason.startswith(words)
+    observed = parse.pod(body)
+    assert (observed.running, observed.etcd_ready, observed.ready, observed.problem) == (True, True, False, None)
+    assert observed.not_ready_reason.startswith(words)
 
 
 def test_a_pod_has_the_time_since_when_it_is_not_ready() -> None:
-    seen = parse.pod(pod(beside={"proxy": FAILED}, ready=NOT_READY | SINCE))
-    assert seen.not_ready_since == datetime(2026, 11, 22, 11, 57, tzinfo=UTC)
+    observed = parse.pod(pod(beside={"proxy": FAILED}, ready=NOT_READY | SINCE))
+    assert observed.not_ready_since == datetime(2026, 11, 22, 11, 57, tzinfo=UTC)
 
 
 OTHER_PODS: dict[str, Json] = {
@@ -79,13 +79,13 @@ OTHER_PODS: dict[str, Json] = {
 
 @pytest.mark.parametrize("body", OTHER_PODS.values(), ids=OTHER_PODS)
 def test_only_an_unready_pod_with_ready_etcd_has_such_a_reason(body: Json) -> None:
-    seen = parse.pod(body)
-    assert (seen.not_ready_reason, seen.not_ready_since) == ("", None)
+    observed = parse.pod(body)
+    assert (observed.not_ready_reason, observed.not_ready_since) == ("", None)
 
 
 def test_etcd_counts_as_ready_if_only_the_node_controller_has_changed_the_pod() -> None:
-    seen = parse.pod(pod(ready={"status": "False"}))
-    assert (seen.ready, seen.etcd_ready) == (False, True)
+    observed = parse.pod(pod(ready={"status": "False"}))
+    assert (observed.ready, observed.etcd_ready) == (False, True)
 
 
 PROBLEMS: dict[str, tuple[Json, Problem | None]] = {

@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 
 
 def test_a_cluster_without_a_status_has_an_empty_record() -> None:
-    seen = parse.cluster(cluster_json())
-    assert seen.record == MembershipRecord()
-    assert (seen.namespace, seen.generation, seen.meta.uid) == ("shop", 1, IDENTITY.uid)
+    observed = parse.cluster(cluster_json())
+    assert observed.record == MembershipRecord()
+    assert (observed.namespace, observed.generation, observed.meta.uid) == ("shop", 1, IDENTITY.uid)
 
 
 def test_the_record_is_read_back_as_it_was_written() -> None:
@@ -66,9 +66,9 @@ def test_a_missing_field_of_the_spec_is_an_error_that_names_it() -> None:
 
 def test_a_secret_is_decoded_and_its_data_is_never_printed() -> None:
     encoded = base64.b64encode(b"top secret").decode()
-    seen = parse.secret(object_json(Kind.SECRET, a_meta("orders-client"), data={"tls.key": encoded}))
-    assert seen.data == {"tls.key": b"top secret"}
-    assert "top secret" not in repr(seen)
+    observed = parse.secret(object_json(Kind.SECRET, a_meta("orders-client"), data={"tls.key": encoded}))
+    assert observed.data == {"tls.key": b"top secret"}
+    assert "top secret" not in repr(observed)
 
 
 @pytest.mark.parametrize("parts", [{}, {"data": None}])
@@ -94,9 +94,9 @@ def claim(phase: str, *, volume: str | None = None, **annotations: str) -> Json:
     ("phase", "bound", "lost"), [("Bound", True, False), ("Pending", False, False), ("Lost", False, True)]
 )
 def test_the_phase_says_whether_a_claim_is_bound_or_lost(phase: str, *, bound: bool, lost: bool) -> None:
-    seen = parse.claim(claim(phase))
-    assert (seen.bound, seen.lost) == (bound, lost)
-    assert (seen.member, seen.meta.owner, seen.node) == (MEMBERS[0], None, None)
+    observed = parse.claim(claim(phase))
+    assert (observed.bound, observed.lost) == (bound, lost)
+    assert (observed.member, observed.meta.owner, observed.node) == (MEMBERS[0], None, None)
 
 
 def test_a_pending_claim_that_has_a_volume_counts_as_bound() -> None:
@@ -113,8 +113,13 @@ def test_a_claim_has_its_storage_class_requested_size_and_capacity() -> None:
     body = claim("Bound")
     body["spec"] |= {"storageClassName": "fast"}
     body["status"] |= {"capacity": {"storage": "8Gi"}}
-    seen = parse.claim(body)
-    assert (seen.class_name, seen.size, seen.capacity, seen.expanding) == ("fast", 8 * 2**30, 8 * 2**30, False)
+    observed = parse.claim(body)
+    assert (observed.class_name, observed.size, observed.capacity, observed.expanding) == (
+        "fast",
+        8 * 2**30,
+        8 * 2**30,
+        False,
+    )
     unbound = parse.claim(claim("Pending"))
     assert (unbound.class_name, unbound.size, unbound.capacity, unbound.expanding) == (None, 8 * 2**30, None, False)
 
@@ -124,8 +129,8 @@ def test_an_expanding_claim_has_the_message_of_kubernetes() -> None:
     waits = {"type": "FileSystemResizePending", "status": "True", "message": "Waiting for user to (re-)start a pod"}
     other = {"type": "ModifyingVolume", "status": "True", "message": "of no interest"}
     body["status"] |= {"capacity": {"storage": "4Gi"}, "conditions": [other, waits]}
-    seen = parse.claim(body)
-    assert (seen.expanding, seen.expansion_message) == (True, "Waiting for user to (re-)start a pod")
+    observed = parse.claim(body)
+    assert (observed.expanding, observed.expansion_message) == (True, "Waiting for user to (re-)start a pod")
 
 
 def node(ready: str | None, *, since: str | None = "2026-11-22T11:58:00Z", spec: Json | None = None) -> Json:
@@ -139,8 +144,8 @@ def node(ready: str | None, *, since: str | None = "2026-11-22T11:58:00Z", spec:
 
 @pytest.mark.parametrize(("condition", "ready"), [("True", True), ("False", False), ("Unknown", False), (None, False)])
 def test_a_node_is_ready_only_if_its_condition_is_true(condition: str | None, *, ready: bool) -> None:
-    seen = parse.node(node(condition))
-    assert (seen.name, seen.exists, seen.ready) == ("node-2", True, ready)
+    observed = parse.node(node(condition))
+    assert (observed.name, observed.exists, observed.ready) == ("node-2", True, ready)
 
 
 def test_a_node_has_the_time_of_its_last_transition() -> None:
@@ -151,8 +156,8 @@ def test_a_node_has_the_time_of_its_last_transition() -> None:
 
 @pytest.mark.parametrize(("spec", "cordoned"), [({}, False), ({"unschedulable": True}, True)])
 def test_a_cordoned_node_can_be_ready(spec: Json, *, cordoned: bool) -> None:
-    seen = parse.node(node("True", spec=spec))
-    assert (seen.cordoned, seen.ready) == (cordoned, True)
+    observed = parse.node(node("True", spec=spec))
+    assert (observed.cordoned, observed.ready) == (cordoned, True)
 
 
 def test_a_node_has_its_images() -> None:
@@ -173,8 +178,14 @@ def test_a_node_has_its_zone() -> None:
 
 
 def test_a_missing_node_is_not_ready_and_has_no_time() -> None:
-    seen = parse.no_node("node-2")
-    assert (seen.name, seen.exists, seen.ready, seen.since, seen.cordoned) == ("node-2", False, False, None, False)
+    observed = parse.no_node("node-2")
+    assert (observed.name, observed.exists, observed.ready, observed.since, observed.cordoned) == (
+        "node-2",
+        False,
+        False,
+        None,
+        False,
+    )
 
 
 @pytest.mark.parametrize(("grace", "ending"), [(None, False), (30, False), (0, True)])
@@ -182,5 +193,5 @@ def test_a_deleted_object_without_a_grace_period_is_ending(grace: int | None, *,
     body = claim("Bound")
     if grace is not None:
         body["metadata"] |= {"deletionTimestamp": "2026-11-22T12:00:00Z", "deletionGracePeriodSeconds": grace}
-    seen = parse.meta(body)
-    assert (seen.deleting, seen.ending) == (grace is not None, ending)
+    observed = parse.meta(body)
+    assert (observed.deleting, observed.ending) == (grace is not None, ending)

@@ -205,8 +205,8 @@ def test_a_pod_on_a_lost_node_counts_as_running_but_not_as_ready() -> None:
         {"type": "PodScheduled", "status": "True"},
         {"type": "Ready", "status": "False", "reason": "NodeNotReady"},
     ]
-    seen = parse.pod(body)
-    assert (seen.running, seen.ready, seen.problem) == (True, False, None)
+    observed = parse.pod(body)
+    assert (observed.running, observed.ready, observed.problem) == (True, False, None)
 
 
 @pytest.mark.parametrize(
@@ -220,11 +220,11 @@ def test_a_pod_has_its_uid_resource_version_controller_and_member() -> None:
     body = pod()
     body["metadata"] |= {"uid": "u-1", "resourceVersion": "42"}
     body["metadata"]["ownerReferences"].append({"uid": "not-a-controller"})
-    seen = parse.pod(body)
-    assert (seen.meta.uid, seen.meta.resource_version, seen.meta.owner) == ("u-1", "42", IDENTITY.uid)
-    assert (seen.member, seen.node, seen.ip) == (MEMBER, "node-1", "10.244.1.7")
-    assert not seen.meta.deleting
-    assert not seen.receives_traffic
+    observed = parse.pod(body)
+    assert (observed.meta.uid, observed.meta.resource_version, observed.meta.owner) == ("u-1", "42", IDENTITY.uid)
+    assert (observed.member, observed.node, observed.ip) == (MEMBER, "node-1", "10.244.1.7")
+    assert not observed.meta.deleting
+    assert not observed.receives_traffic
 
 
 def test_a_pod_with_a_deletion_timestamp_is_being_deleted() -> None:
@@ -268,16 +268,16 @@ def created_pod(start: FirstStart | Restart) -> Pod:
 
 
 def test_the_pod_of_a_joining_member_has_the_peers_that_it_asks() -> None:
-    seen = created_pod(FirstStart(InitialClusterState.EXISTING, peers=MEMBERS[1:3], cluster_id=7))
-    assert seen.start_check_peers == tuple(peer_url(IDENTITY, name, a_spec().tls) for name in MEMBERS[1:3])
-    assert seen.first_start
+    observed = created_pod(FirstStart(InitialClusterState.EXISTING, peers=MEMBERS[1:3], cluster_id=7))
+    assert observed.start_check_peers == tuple(peer_url(IDENTITY, name, a_spec().tls) for name in MEMBERS[1:3])
+    assert observed.first_start
 
 
 @pytest.mark.parametrize("start", [FirstStart(InitialClusterState.NEW), Restart(), Restart(check_volume=True)], ids=str)
 def test_a_first_start_and_a_restart_without_peers_are_distinguished(start: FirstStart | Restart) -> None:
-    seen = created_pod(start)
-    assert seen.start_check_peers == ()
-    assert seen.first_start is isinstance(start, FirstStart)
+    observed = created_pod(start)
+    assert observed.start_check_peers == ()
+    assert observed.first_start is isinstance(start, FirstStart)
 
 
 @pytest.mark.parametrize(

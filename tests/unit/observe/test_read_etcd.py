@@ -45,17 +45,17 @@ def answering(*names: str) -> FakeEtcd:
     )
 
 
-async def read(etcd: FakeEtcd, seen: Observation) -> Etcd:
-    """Ask the members of `seen`."""
+async def read(etcd: FakeEtcd, observed: Observation) -> Etcd:
+    """Ask the members of `observed`."""
     objects = Objects(
-        seen.cluster,
-        seen.pods,
-        seen.claims,
-        seen.secrets,
-        seen.services,
-        seen.budgets,
-        seen.unowned,
-        seen.nodes,
+        observed.cluster,
+        observed.pods,
+        observed.claims,
+        observed.secrets,
+        observed.services,
+        observed.budgets,
+        observed.unowned,
+        observed.nodes,
     )
     return await etcd_reader.read(etcd, objects)
 
@@ -97,9 +97,9 @@ async def test_only_answers_with_the_clusters_id_count_once_it_has_bootstrapped(
 
 async def test_the_operator_shows_its_certificate_and_verifies_the_name_of_each_member() -> None:
     etcd = answering()
-    seen = an_observation(Stage.STABLE)
-    await read(etcd, seen)
-    tls, secret = etcd.asked[0].tls, seen.secrets[IDENTITY.operator_secret]
+    observed = an_observation(Stage.STABLE)
+    await read(etcd, observed)
+    tls, secret = etcd.asked[0].tls, observed.secrets[IDENTITY.operator_secret]
     assert tls is not None
     assert tls.server_name == f"{etcd.asked[0].member}.shop.svc"
     assert (tls.ca, tls.certificate, tls.key) == (
@@ -116,16 +116,16 @@ async def test_members_without_tls_are_asked_without_tls() -> None:
 
 
 async def test_no_member_is_asked_while_the_operators_certificate_is_missing() -> None:
-    seen = without(an_observation(Stage.STABLE), Kind.SECRET, IDENTITY.operator_secret)
-    found = await read(answering(*MEMBERS[:3]), seen)
+    observed = without(an_observation(Stage.STABLE), Kind.SECRET, IDENTITY.operator_secret)
+    found = await read(answering(*MEMBERS[:3]), observed)
     assert found.views == {}
     assert isinstance(found.members, Unknown)
 
 
 async def test_the_member_list_is_unknown_while_the_operators_ca_is_missing() -> None:
-    seen = an_observation(Stage.STABLE)
-    damaged = with_data(seen.secrets[IDENTITY.operator_secret], {"ca.crt": None})
-    found = await read(answering(*MEMBERS[:3]), having(seen, damaged))
+    observed = an_observation(Stage.STABLE)
+    damaged = with_data(observed.secrets[IDENTITY.operator_secret], {"ca.crt": None})
+    found = await read(answering(*MEMBERS[:3]), having(observed, damaged))
     assert isinstance(found.members, Unknown)
 
 
@@ -187,8 +187,8 @@ async def test_a_member_on_a_lost_node_has_a_shorter_deadline(
     nodes: dict[str, Node] | Unknown, deadline: float
 ) -> None:
     etcd = answering(*MEMBERS[:3])
-    seen = having(an_observation(Stage.STABLE), a_pod(MEMBERS[0], node="node-9", voter=True))
-    await read(etcd, replace(seen, nodes=nodes))
+    observed = having(an_observation(Stage.STABLE), a_pod(MEMBERS[0], node="node-9", voter=True))
+    await read(etcd, replace(observed, nodes=nodes))
     assert etcd.timeouts == {MEMBERS[0]: deadline, MEMBERS[1]: DEADLINE, MEMBERS[2]: DEADLINE}
     assert SHORT_DEADLINE < DEADLINE
 

@@ -59,9 +59,9 @@ async def test_only_objects_with_the_label_of_the_cluster_are_read(kube: FakeKub
     kube.put(Kind.CLAIM, claim())
     kube.put(Kind.SERVICE, service())
     kube.put(Kind.SERVICE, object_json(Kind.SERVICE, a_meta("other", labels={CLUSTER: "other"}), spec={}))
-    seen = await read(kube)
-    assert (set(seen.pods), set(seen.claims), set(seen.services)) == ({MEMBER}, {MEMBER}, {"orders"})
-    assert seen.unowned == ()
+    observed = await read(kube)
+    assert (set(observed.pods), set(observed.claims), set(observed.services)) == ({MEMBER}, {MEMBER}, {"orders"})
+    assert observed.unowned == ()
 
 
 BOOTSTRAPPED = {"membership": {"voters": [MEMBER]}, "clusterID": "c1"}
@@ -73,9 +73,9 @@ async def test_the_claim_of_a_member_is_found_without_its_labels(kube: FakeKube,
     body = claim()
     body["metadata"]["labels"] = labels
     kube.put(Kind.CLAIM, body)
-    seen = await read(kube)
-    assert set(seen.claims) == {MEMBER}
-    assert seen.unowned == ()
+    observed = await read(kube)
+    assert set(observed.claims) == {MEMBER}
+    assert observed.unowned == ()
 
 
 async def test_a_claim_of_another_cluster_that_has_the_name_of_a_member_is_unowned(kube: FakeKube) -> None:
@@ -83,9 +83,9 @@ async def test_a_claim_of_another_cluster_that_has_the_name_of_a_member_is_unown
     body = claim()
     body["metadata"]["labels"] = {CLUSTER_UID: "another"}
     kube.put(Kind.CLAIM, body)
-    seen = await read(kube)
-    assert seen.claims == {}
-    assert seen.unowned == (UnownedObject("PersistentVolumeClaim", MEMBER, "another"),)
+    observed = await read(kube)
+    assert observed.claims == {}
+    assert observed.unowned == (UnownedObject("PersistentVolumeClaim", MEMBER, "another"),)
 
 
 async def test_a_claim_is_gone_only_if_the_api_server_says_so(kube: FakeKube) -> None:
@@ -162,9 +162,9 @@ async def test_an_old_provisioning_failure_is_no_problem_of_an_expanding_claim(k
 
 async def test_an_object_of_an_earlier_cluster_is_unowned(kube: FakeKube) -> None:
     kube.put(Kind.SERVICE, service(uid="an-earlier-uid", owner="an-earlier-uid"))
-    seen = await read(kube)
-    assert seen.services == {}
-    assert seen.unowned == (UnownedObject("Service", "orders", "an-earlier-uid"),)
+    observed = await read(kube)
+    assert observed.services == {}
+    assert observed.unowned == (UnownedObject("Service", "orders", "an-earlier-uid"),)
 
 
 @pytest.mark.parametrize("owner", [None, "another-owner"])
@@ -185,9 +185,9 @@ async def test_a_claim_belongs_to_the_cluster_by_its_label_with_or_without_an_ow
 
 async def test_a_claim_of_an_earlier_cluster_is_never_adopted(kube: FakeKube) -> None:
     kube.put(Kind.CLAIM, claim(uid="an-earlier-uid"))
-    seen = await read(kube)
-    assert seen.claims == {}
-    assert seen.unowned == (UnownedObject("PersistentVolumeClaim", MEMBER, "an-earlier-uid"),)
+    observed = await read(kube)
+    assert observed.claims == {}
+    assert observed.unowned == (UnownedObject("PersistentVolumeClaim", MEMBER, "an-earlier-uid"),)
 
 
 async def test_reading_a_deleted_cluster_raises_not_found() -> None:
@@ -261,9 +261,9 @@ async def test_earlier_events_are_ignored_while_the_start_check_runs(kube: FakeK
     body = pod(version=PASSED, check=RUNNING, etcd=INITIALIZING, phase="Pending")
     kube.put(Kind.POD, body)
     kube.put(Kind.CORE_EVENT, warning(body, reason="FailedMount", message='secret "orders-bbbbb" not found'))
-    seen = (await read(kube)).pods[MEMBER]
-    assert seen.start_check_running
-    assert seen.problem is None
+    observed = (await read(kube)).pods[MEMBER]
+    assert observed.start_check_running
+    assert observed.problem is None
 
 
 async def test_earlier_events_of_the_scheduler_are_ignored_once_the_pod_is_scheduled(kube: FakeKube) -> None:
@@ -295,9 +295,9 @@ async def test_only_the_nodes_of_pods_and_claims_are_read(kube: FakeKube) -> Non
     kube.put(Kind.CLAIM, body)
     for name in ("node-1", "node-2", "node-3"):
         kube.put(Kind.NODE, node(name))
-    seen = await read(kube)
-    assert not isinstance(seen.nodes, Unknown)
-    assert set(seen.nodes) == {"node-1", "node-2"}
+    observed = await read(kube)
+    assert not isinstance(observed.nodes, Unknown)
+    assert set(observed.nodes) == {"node-1", "node-2"}
     assert sorted(call[2] for call in kube.calls if call[:2] == ("get", "Node")) == ["node-1", "node-2"]
 
 
@@ -305,25 +305,25 @@ async def test_the_node_of_a_member_without_a_pod_is_read_if_the_status_names_it
     status = {"members": [{"name": MEMBER, "node": "node-1"}, {"name": MEMBERS[1], "node": "node-2"}, {"name": "c"}]}
     kube.put(Kind.CLUSTER, cluster_json(status=status))
     kube.put(Kind.POD, pod(node="node-3"))
-    seen = await read(kube)
-    assert seen.cluster.last_nodes == {MEMBER: "node-1", MEMBERS[1]: "node-2"}
-    assert not isinstance(seen.nodes, Unknown)
-    assert set(seen.nodes) == {"node-2", "node-3"}
+    observed = await read(kube)
+    assert observed.cluster.last_nodes == {MEMBER: "node-1", MEMBERS[1]: "node-2"}
+    assert not isinstance(observed.nodes, Unknown)
+    assert set(observed.nodes) == {"node-2", "node-3"}
 
 
 async def test_a_deleted_node_does_not_exist(kube: FakeKube) -> None:
     kube.put(Kind.POD, pod(node="node-1"))
-    seen = await read(kube)
-    assert not isinstance(seen.nodes, Unknown)
-    assert not seen.nodes["node-1"].exists
+    observed = await read(kube)
+    assert not isinstance(observed.nodes, Unknown)
+    assert not observed.nodes["node-1"].exists
 
 
 async def test_nodes_are_unknown_if_the_operator_may_not_read_them(kube: FakeKube) -> None:
     kube.put(Kind.POD, pod(node="node-1"))
     kube.faults["get", "Node", None] = Refused("nodes is forbidden", code=403)
-    seen = await read(kube)
-    assert seen.nodes == Unknown("nodes is forbidden")
-    assert set(seen.pods) == {MEMBER}
+    observed = await read(kube)
+    assert observed.nodes == Unknown("nodes is forbidden")
+    assert set(observed.pods) == {MEMBER}
 
 
 @pytest.mark.parametrize("error", [Unreachable("no answer"), ServerFailed("busy", code=500)])
@@ -339,9 +339,9 @@ async def test_a_node_that_was_just_read_is_not_read_again(kube: FakeKube) -> No
     kube.put(Kind.NODE, node("node-1"))
     nodes, calls = Nodes(), list[int]()
     for later in (timedelta(0), FRESH / 2, FRESH, FRESH / 4):
-        seen = await kubernetes.read(kube, nodes, "shop", "orders", now=LATER + later)
-        assert not isinstance(seen.nodes, Unknown)
-        assert set(seen.nodes) == {"node-1"}
+        observed = await kubernetes.read(kube, nodes, "shop", "orders", now=LATER + later)
+        assert not isinstance(observed.nodes, Unknown)
+        assert set(observed.nodes) == {"node-1"}
         calls.append(sum(call[1] == "Node" for call in kube.calls))
     assert calls == [1, 1, 2, 3]
 
@@ -367,8 +367,8 @@ async def test_all_nodes_are_read_once_a_minute_while_one_node_has_the_quorum(ku
         kube.put(Kind.POD, on_node(member, name))
     nodes = Nodes()
     for later, lists in ((timedelta(0), 1), (SAMPLE_FRESH / 2, 1), (SAMPLE_FRESH, 2)):
-        seen = await kubernetes.read(kube, nodes, "shop", "orders", now=LATER + later)
-        assert [found.name for found in seen.other_nodes] == ["node-1", "node-2", "node-3"]
+        observed = await kubernetes.read(kube, nodes, "shop", "orders", now=LATER + later)
+        assert [found.name for found in observed.other_nodes] == ["node-1", "node-2", "node-3"]
         assert sum(call[:2] == ("list", "Node") for call in kube.calls) == lists
     kube.put(Kind.POD, on_node(MEMBERS[0], "node-3"))
     assert (await kubernetes.read(kube, nodes, "shop", "orders", now=LATER)).other_nodes == ()

@@ -31,7 +31,7 @@ def over(code: int = 0, message: str = "") -> Json:
     return {"terminated": {"exitCode": code, "message": message, "finishedAt": ENDED.isoformat(), "reason": "Error"}}
 
 
-def seen(phase: str = "Running", **states: Json) -> RestorePod:
+def observed(phase: str = "Running", **states: Json) -> RestorePod:
     """Return the Pod with containers in these states."""
     statuses = [{"name": name, "image": "example.com/x:1", "state": state} for name, state in states.items()]
     status = {"phase": phase, "podIP": "10.244.1.7", "containerStatuses": statuses}
@@ -39,29 +39,29 @@ def seen(phase: str = "Running", **states: Json) -> RestorePod:
 
 
 def test_a_pod_has_succeeded_when_its_last_container_has() -> None:
-    pod = seen(fetch=over(message='{"revision": 7}'), restore=over(), publish=over(), proxy={"running": {}})
+    pod = observed(fetch=over(message='{"revision": 7}'), restore=over(), publish=over(), proxy={"running": {}})
     assert (pod.succeeded, pod.ended, pod.reports["fetch"]) == (True, ENDED, {"revision": 7})
 
 
 def test_a_pod_that_downloads_says_where_to_ask_for_its_progress() -> None:
-    pod = seen(fetch={"running": {}})
+    pod = observed(fetch={"running": {}})
     assert (pod.ip, pod.ended) == ("10.244.1.7", None)
 
 
 def test_the_error_of_the_agent_names_fields_instead_of_options() -> None:
     error = {"error": {"reason": "InvalidInput", "message": "it is encrypted: name the key with --identity"}}
-    pod = seen(fetch=over(2, json.dumps(error)))
+    pod = observed(fetch=over(2, json.dumps(error)))
     assert (pod.succeeded, pod.ended, pod.error_reason) == (False, ENDED, "InvalidInput")
     assert pod.error == "it is encrypted: name the key with spec.bootstrap.restore.identitySecretName"
 
 
 def test_the_container_that_failed_is_known() -> None:
-    assert seen(phase="Failed", fetch=over(), restore=over(1)).failed_container == "restore"
-    assert seen(phase="Failed", fetch=over(), restore=over()).failed_container is None
+    assert observed(phase="Failed", fetch=over(), restore=over(1)).failed_container == "restore"
+    assert observed(phase="Failed", fetch=over(), restore=over()).failed_container is None
 
 
 def test_a_pod_that_was_evicted_has_failed() -> None:
-    pod = seen(phase="Failed", fetch={"waiting": {"reason": "PodInitializing"}})
+    pod = observed(phase="Failed", fetch={"waiting": {"reason": "PodInitializing"}})
     assert (pod.succeeded, pod.ended is not None, pod.error) == (False, True, "Failed")
 
 
@@ -74,7 +74,7 @@ def test_a_pod_that_was_evicted_has_failed() -> None:
     ],
 )
 def test_the_reason_why_a_pod_does_not_start_is_known(reason: str, cause: Cause | None) -> None:
-    problem = seen(phase="Pending", find={"waiting": {"reason": reason, "message": "words"}}).problem
+    problem = observed(phase="Pending", find={"waiting": {"reason": reason, "message": "words"}}).problem
     assert (problem and problem.cause) == cause
 
 

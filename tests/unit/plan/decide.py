@@ -40,21 +40,21 @@ _VERBS: dict[type[Step], str] = {
 }
 
 
-def decide(seen: Observation, *, entropy: bytes = ENTROPY) -> Plan:
-    """Return the plan for `seen`."""
-    return plan(seen, start_check=START_CHECK, entropy=entropy)
+def decide(observed: Observation, *, entropy: bytes = ENTROPY) -> Plan:
+    """Return the plan for `observed`."""
+    return plan(observed, start_check=START_CHECK, entropy=entropy)
 
 
-def cluster_state(seen: Observation, *, entropy: bytes = ENTROPY) -> ClusterState:
-    """Return the ClusterState that the rules get for `seen`."""
-    return ClusterState(seen, START_CHECK, entropy)
+def cluster_state(observed: Observation, *, entropy: bytes = ENTROPY) -> ClusterState:
+    """Return the ClusterState that the rules get for `observed`."""
+    return ClusterState(observed, START_CHECK, entropy)
 
 
-def next_change(seen: Observation) -> Plan:
+def next_change(observed: Observation) -> Plan:
     """Return the plan of `reconfigure`: the next change of etcd's members, or what it waits for."""
-    plan = reconfigure(cluster_state(seen))
+    plan = reconfigure(cluster_state(observed))
     assert plan is not None
-    assert plan.record == seen.cluster.record
+    assert plan.record == observed.cluster.record
     return plan
 
 

@@ -60,9 +60,9 @@ SEEN = BackupObservation(
 )
 
 
-def decide(seen: BackupObservation = SEEN, **changes: Any) -> BackupPlan:
-    """Return the plan for `seen` with these `changes`."""
-    return plan_backup(replace(seen, **changes), agent=START_CHECK)
+def decide(observed: BackupObservation = SEEN, **changes: Any) -> BackupPlan:
+    """Return the plan for `observed` with these `changes`."""
+    return plan_backup(replace(observed, **changes), agent=START_CHECK)
 
 
 def test_a_job_takes_the_backup() -> None:

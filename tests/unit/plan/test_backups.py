@@ -29,7 +29,7 @@ LATE = NOW.replace(minute=59)
 MIDNIGHT = NOW.replace(hour=0)
 
 
-def seen(*backups: Backup, at: datetime = LATE, version: str = "3.6.16", **settings: Any) -> Observation:
+def observed(*backups: Backup, at: datetime = LATE, version: str = "3.6.16", **settings: Any) -> Observation:
     """Return a healthy cluster with hourly backups, of which `backups` exist."""
     cluster = with_spec(STABLE, backup=backup_settings(**settings), version=version)
     return replace(cluster, backups=backups, at=at)
@@ -49,11 +49,11 @@ def scheduled(hour: int, phase: BackupPhase | None = BackupPhase.COMPLETE, **cha
 
 
 def test_a_new_cluster_is_backed_up_at_once() -> None:
-    assert steps(seen(at=NOW)) == {"create EtcdBackup orders-20261122-1200"}
+    assert steps(observed(at=NOW)) == {"create EtcdBackup orders-20261122-1200"}
 
 
 def test_the_first_backup_of_a_cluster_has_a_name_that_no_earlier_cluster_used() -> None:
-    observation = seen(at=NOW + timedelta(minutes=5))
+    observation = observed(at=NOW + timedelta(minutes=5))
     created = replace(observation.cluster, created=NOW + timedelta(minutes=3, seconds=20))
     assert steps(replace(observation, cluster=created)) == {"create EtcdBackup orders-20261122-120320"}
     ahead = replace(observation.cluster, created=NOW + timedelta(minutes=6))
@@ -61,64 +61,66 @@ def test_the_first_backup_of_a_cluster_has_a_name_that_no_earlier_cluster_used()
 
 
 def test_a_users_backup_does_not_delay_the_first_scheduled_one() -> None:
-    assert steps(seen(a_backup("mine"), at=NOW)) == {"create EtcdBackup orders-20261122-1200"}
+    assert steps(observed(a_backup("mine"), at=NOW)) == {"create EtcdBackup orders-20261122-1200"}
 
 
 def test_a_backup_from_the_future_does_not_delay_the_next_one() -> None:
     """There can be one if the clock was wrong for a while."""
     future = replace(scheduled(11), slot=NOW + timedelta(days=365))
-    assert steps(seen(scheduled(11), future)) == {"create EtcdBackup orders-20261122-1200"}
+    assert steps(observed(scheduled(11), future)) == {"create EtcdBackup orders-20261122-1200"}
 
 
 def test_a_failed_backup_is_retried_after_an_hour_unless_the_next_one_is_due_before() -> None:
     failed = replace(scheduled(2, BackupPhase.FAILED), created=LATE - timedelta(minutes=59))
-    assert steps(seen(failed, schedule="0 2 * * *")) == set()
+    assert steps(observed(failed, schedule="0 2 * * *")) == set()
     failed = replace(failed, created=LATE - timedelta(minutes=60))
-    assert steps(seen(failed, schedule="0 2 * * *")) == {"create EtcdBackup orders-20261122-1259"}
-    assert steps(seen(scheduled(2), schedule="0 2 * * *")) == set()
+    assert steps(observed(failed, schedule="0 2 * * *")) == {"create EtcdBackup orders-20261122-1259"}
+    assert steps(observed(scheduled(2), schedule="0 2 * * *")) == set()
 
 
 def test_each_slot_of_the_schedule_gets_only_one_backup() -> None:
-    assert steps(seen(scheduled(11), at=LATE)) == {"create EtcdBackup orders-20261122-1200"}
+    assert steps(observed(scheduled(11), at=LATE)) == {"create EtcdBackup orders-20261122-1200"}
     for phase in (None, *BackupPhase):
-        assert steps(seen(scheduled(11), scheduled(12, phase))) == set()
+        assert steps(observed(scheduled(11), scheduled(12, phase))) == set()
 
 
 def test_one_backup_makes_up_for_several_missed_ones() -> None:
-    assert steps(seen(scheduled(3))) == {"create EtcdBackup orders-20261122-1200"}
+    assert steps(observed(scheduled(3))) == {"create EtcdBackup orders-20261122-1200"}
 
 
 @pytest.mark.parametrize("phase", [None, BackupPhase.SAVING, BackupPhase.TESTING])
 def test_a_running_backup_delays_the_next_one(phase: BackupPhase | None) -> None:
-    assert steps(seen(scheduled(11, phase))) == set()
+    assert steps(observed(scheduled(11, phase))) == set()
 
 
 def test_a_backup_that_never_started_is_replaced_by_the_next_one() -> None:
     expected = {"delete EtcdBackup orders-20261122-1100", "create EtcdBackup orders-20261122-1200"}
-    assert steps(seen(scheduled(11, BackupPhase.WAITING))) == expected
+    assert steps(observed(scheduled(11, BackupPhase.WAITING))) == expected
 
 
 def test_only_the_latest_failed_backups_are_kept() -> None:
     failed = [scheduled(hour, BackupPhase.FAILED) for hour in range(7, 13)]
     deletions = {f"delete EtcdBackup {each.meta.name}" for each in failed[:-KEPT_FAILURES]}
-    assert steps(seen(*failed)) == deletions
+    assert steps(observed(*failed)) == deletions
     for_upgrades = [replace(each, version="3.7.3") for each in failed]
-    assert steps(seen(scheduled(12), *for_upgrades)) == deletions
-    assert steps(seen(*(replace(each, meta=deleting(each.meta)) for each in failed))) == set()
-    assert steps(seen(scheduled(12), *(replace(each, slot=None) for each in failed))) == set(), "they belong to a user"
+    assert steps(observed(scheduled(12), *for_upgrades)) == deletions
+    assert steps(observed(*(replace(each, meta=deleting(each.meta)) for each in failed))) == set()
+    assert steps(observed(scheduled(12), *(replace(each, slot=None) for each in failed))) == set(), (
+        "they belong to a user"
+    )
 
 
 @pytest.mark.parametrize(
     "unready",
     [
-        seen(suspend=True),
-        seen(schedule=None),
-        seen(schedule="99 * * * *"),
+        observed(suspend=True),
+        observed(schedule=None),
+        observed(schedule="99 * * * *"),
         with_spec(STABLE),
-        replace(seen(), backups=Unknown("forbidden")),
+        replace(observed(), backups=Unknown("forbidden")),
         replace(
             an_observation(Stage.HEALTHY),
-            cluster=replace(an_observation(Stage.HEALTHY).cluster, spec=seen().cluster.spec),
+            cluster=replace(an_observation(Stage.HEALTHY).cluster, spec=observed().cluster.spec),
         ),
     ],
     ids=["suspended", "no schedule", "invalid schedule", "no spec.backup", "backups unreadable", "not bootstrapped"],
@@ -142,7 +144,7 @@ def test_no_backup_is_created_unless_all_preconditions_are_met(unready: Observat
     ],
 )
 def test_restore_tests_run_as_often_as_the_spec_says(policy: str, backups: list[Backup], *, tested: bool) -> None:
-    plan = back_up(cluster_state(seen(*backups, restoreTest=policy)))
+    plan = back_up(cluster_state(observed(*backups, restoreTest=policy)))
     assert plan is not None
     body = created_body(plan, "EtcdBackup", "orders-20261122-1200")
     assert body["spec"] == {"clusterName": "orders", "restoreTest": tested}
@@ -151,7 +153,7 @@ def test_restore_tests_run_as_often_as_the_spec_says(policy: str, backups: list[
 
 
 def test_a_due_backup_does_not_delay_missing_pods() -> None:
-    broken = replace(seen(), pods={})
+    broken = replace(observed(), pods={})
     assert {"create EtcdBackup orders-20261122-1200", "create Pod orders-bbbbb"} <= steps_of(decide(broken))
 
 
@@ -163,7 +165,7 @@ FRESH = a_backup(
 
 def upgrading(*backups: Backup, **settings: Any) -> Observation:
     """Return a cluster whose spec asks for the next minor version, which can read the members' logs."""
-    return with_record(seen(scheduled(12), *backups, version=UPGRADE, **settings), oldest_log_version="3.6.16")
+    return with_record(observed(scheduled(12), *backups, version=UPGRADE, **settings), oldest_log_version="3.6.16")
 
 
 def accepted(observation: Observation) -> bool:
@@ -204,7 +206,7 @@ def test_an_upgrade_needs_no_restored_backup_if_the_spec_disables_it(settings: d
 
 
 def test_another_patch_release_needs_no_backup() -> None:
-    patched = set_version(cluster_state(seen(version="3.6.15")))
+    patched = set_version(cluster_state(observed(version="3.6.15")))
     assert patched is not None
     assert patched.record.target_version == "3.6.15"
 
@@ -255,5 +257,5 @@ def test_no_backup_is_created_while_the_upgrade_is_blocked() -> None:
 
 
 def test_a_downgrade_needs_no_backup() -> None:
-    assert not needs_backup(cluster_state(seen(version="3.5.35")))
+    assert not needs_backup(cluster_state(observed(version="3.5.35")))
     assert needs_backup(cluster_state(upgrading()))

@@ -48,14 +48,14 @@ LISTED = tuple(a_member(name) for name in (A, B, C))
 FORBIDDEN = Unknown("nodes is forbidden")
 
 
-def blocks(seen: Observation) -> list[Blocker]:
+def blocks(observed: Observation) -> list[Blocker]:
     """Return the blockers of the cluster."""
-    return list(blockers(cluster_state(seen)))
+    return list(blockers(cluster_state(observed)))
 
 
-def with_removal(seen: Observation, member: str, cause: RemovalCause = RemovalCause.DATA_LOST) -> Observation:
-    """Return `seen` after `member` was selected for removal."""
-    return with_record(seen, removing=Removal(member, cause, "chosen"))
+def with_removal(observed: Observation, member: str, cause: RemovalCause = RemovalCause.DATA_LOST) -> Observation:
+    """Return `observed` after `member` was selected for removal."""
+    return with_record(observed, removing=Removal(member, cause, "chosen"))
 
 
 NOT_BLOCKED: dict[str, Observation] = {
@@ -77,9 +77,9 @@ NOT_BLOCKED: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", NOT_BLOCKED.values(), ids=NOT_BLOCKED)
-def test_no_blocker_is_reported_in_normal_operation(seen: Observation) -> None:
-    assert blocks(seen) == []
+@pytest.mark.parametrize("observed", NOT_BLOCKED.values(), ids=NOT_BLOCKED)
+def test_no_blocker_is_reported_in_normal_operation(observed: Observation) -> None:
+    assert blocks(observed) == []
 
 
 def test_a_missing_quorum_is_reported() -> None:
@@ -106,33 +106,33 @@ def test_an_unmanaged_member_is_reported_with_its_address_and_a_fix() -> None:
 
 
 def test_a_removal_that_would_lose_the_quorum_is_reported_with_numbers() -> None:
-    seen = with_spec(with_removal(not_responding(STABLE, B), C, RemovalCause.SCALE_DOWN), replicas=1)
+    observed = with_spec(with_removal(not_responding(STABLE, B), C, RemovalCause.SCALE_DOWN), replicas=1)
     message = f"removing {C} isn't safe: 2 of 3 voters healthy, quorum is 2; waiting for {B}"
-    assert Blocker(f"remove {C}", BlockReason.QUORUM, message) in blocks(seen)
+    assert Blocker(f"remove {C}", BlockReason.QUORUM, message) in blocks(observed)
 
 
 def test_a_lost_member_that_cannot_be_replaced_is_reported_before_it_is_selected() -> None:
-    seen = not_responding(losing(FIVE, C), D, E)
+    observed = not_responding(losing(FIVE, C), D, E)
     message = f"removing {C} isn't safe: 2 of 5 voters healthy, quorum is 3; waiting for {C}, {D}, {E}"
-    assert Blocker(f"remove {C}", BlockReason.QUORUM, message) in blocks(seen)
+    assert Blocker(f"remove {C}", BlockReason.QUORUM, message) in blocks(observed)
 
 
 def test_a_member_on_a_node_that_is_briefly_not_ready_is_not_reported_as_lost() -> None:
-    seen = on_nodes(not_responding(FIVE, C, D, E), node_3=a_node("node-3", ready=False, since=NOW))
-    assert blocks(seen) == []
+    observed = on_nodes(not_responding(FIVE, C, D, E), node_3=a_node("node-3", ready=False, since=NOW))
+    assert blocks(observed) == []
     long = on_nodes(not_responding(FIVE, C, D, E), node_3=a_node("node-3", ready=False, since=NOW - timedelta(hours=1)))
     assert [block.action for block in blocks(long)] == [f"remove {C}"]
 
 
 def test_a_blocked_scale_down_is_reported_before_a_member_is_selected() -> None:
-    seen = with_spec(not_responding(FIVE, C, D, E), replicas=3)
-    assert [(block.action, block.reason) for block in blocks(seen)] == [(f"remove {C}", BlockReason.QUORUM)]
+    observed = with_spec(not_responding(FIVE, C, D, E), replicas=3)
+    assert [(block.action, block.reason) for block in blocks(observed)] == [(f"remove {C}", BlockReason.QUORUM)]
 
 
 def test_an_addition_that_etcd_would_reject_is_reported_with_numbers() -> None:
-    seen = not_responding(with_joining(STABLE, D, E), C)
+    observed = not_responding(with_joining(STABLE, D, E), C)
     message = f"adding {D} needs 3 healthy voters: 2 of 3 voters healthy, quorum is 2; waiting for {C}"
-    assert blocks(seen) == [Blocker(f"add {D}", BlockReason.QUORUM, message)]
+    assert blocks(observed) == [Blocker(f"add {D}", BlockReason.QUORUM, message)]
 
 
 def test_an_addition_that_only_waits_for_a_removal_is_not_reported() -> None:
@@ -140,8 +140,8 @@ def test_an_addition_that_only_waits_for_a_removal_is_not_reported() -> None:
 
 
 def test_only_the_unmanaged_voter_is_reported_while_there_is_one() -> None:
-    seen = listing(not_responding(with_joining(STABLE, D), C), *LISTED, a_member("guest"))
-    assert [block.reason for block in blocks(seen)] == [BlockReason.UNMANAGED_MEMBER]
+    observed = listing(not_responding(with_joining(STABLE, D), C), *LISTED, a_member("guest"))
+    assert [block.reason for block in blocks(observed)] == [BlockReason.UNMANAGED_MEMBER]
 
 
 def test_unresponsive_members_are_reported_if_the_operator_cannot_read_nodes() -> None:
@@ -191,8 +191,8 @@ def test_a_claims_problem_is_reported_instead_of_its_unschedulable_pod() -> None
 
 
 def test_problems_of_a_member_that_is_being_removed_are_not_reported() -> None:
-    seen = having(with_removal(not_responding(STABLE, C), C), a_claim(C, deleting=True))
-    assert blocks(seen) == []
+    observed = having(with_removal(not_responding(STABLE, C), C), a_claim(C, deleting=True))
+    assert blocks(observed) == []
 
 
 def test_a_claim_that_is_being_deleted_is_reported_along_with_other_problems() -> None:
@@ -212,19 +212,19 @@ def test_a_problem_that_the_plan_solves_is_not_reported() -> None:
 
 
 def test_blockers_of_the_cluster_come_before_those_of_members() -> None:
-    seen = having(not_responding(STABLE), a_pod(C, running=False, problem=Problem(Cause.IMAGE, "not found")))
-    assert [block.reason for block in blocks(seen)] == [BlockReason.NO_QUORUM, BlockReason.IMAGE]
+    observed = having(not_responding(STABLE), a_pod(C, running=False, problem=Problem(Cause.IMAGE, "not found")))
+    assert [block.reason for block in blocks(observed)] == [BlockReason.NO_QUORUM, BlockReason.IMAGE]
 
 
 @pytest.mark.parametrize(
     ("alarm", "reason"), [("NOSPACE", BlockReason.NO_SPACE), ("CORRUPT", BlockReason.CORRUPT)], ids=str
 )
 def test_an_etcd_alarm_is_reported_with_a_fix(alarm: str, reason: BlockReason) -> None:
-    seen = reporting(STABLE, A, errors=(f"memberID:1 alarm:{alarm} ",))
-    (block,) = blocks(seen)
+    observed = reporting(STABLE, A, errors=(f"memberID:1 alarm:{alarm} ",))
+    (block,) = blocks(observed)
     assert block.reason is reason
     assert "disarm the alarm" in block.message
-    assert decide(seen).action == "Blocked"
+    assert decide(observed).action == "Blocked"
 
 
 def test_own_voters_that_the_status_does_not_list_are_reported_as_a_lost_status() -> None:

@@ -45,28 +45,28 @@ STABLE = an_observation(Stage.STABLE)
 D, E = MEMBERS[3:5]
 
 
-def only_waits(seen: Observation) -> bool:
+def only_waits(observed: Observation) -> bool:
     """Return whether `clean_up` only reports what it waits for: no steps, and no change of the record."""
-    plan = clean_up(cluster_state(seen))
-    names = ", ".join(removed.member for removed in seen.cluster.record.pending_cleanup)
+    plan = clean_up(cluster_state(observed))
+    names = ", ".join(removed.member for removed in observed.cluster.record.pending_cleanup)
     return plan == Plan(
-        Action.CLEAN_UP, f"waiting for Kubernetes to delete the objects of {names}", seen.cluster.record
+        Action.CLEAN_UP, f"waiting for Kubernetes to delete the objects of {names}", observed.cluster.record
     )
 
 
-def after_removal(seen: Observation, *, retain_volume: bool = False) -> Observation:
-    """Return `seen` after D was removed from etcd. Its objects still exist."""
-    seen = with_record(seen, pending_cleanup=(PendingCleanup(D, retain_volume=retain_volume),))
-    return having(seen, a_pod(D), a_claim(D), a_service(D, member=True), a_member_secret(D, "none"))
+def after_removal(observed: Observation, *, retain_volume: bool = False) -> Observation:
+    """Return `observed` after D was removed from etcd. Its objects still exist."""
+    observed = with_record(observed, pending_cleanup=(PendingCleanup(D, retain_volume=retain_volume),))
+    return having(observed, a_pod(D), a_claim(D), a_service(D, member=True), a_member_secret(D, "none"))
 
 
 REMOVED = after_removal(STABLE)
 STOPPED = without(REMOVED, Kind.POD, D)
 
 
-def cleanup_plan(seen: Observation) -> Plan:
+def cleanup_plan(observed: Observation) -> Plan:
     """Return the plan of `clean_up`, which must not be None."""
-    plan = clean_up(cluster_state(seen))
+    plan = clean_up(cluster_state(observed))
     assert plan is not None
     return plan
 
@@ -95,27 +95,27 @@ def test_a_retained_claim_is_not_deleted() -> None:
 
 @pytest.mark.parametrize("kind", [Kind.POD, Kind.CLAIM, Kind.SERVICE, Kind.SECRET])
 def test_nothing_is_deleted_twice(kind: Kind) -> None:
-    seen = REMOVED if kind is Kind.POD else STOPPED
+    observed = REMOVED if kind is Kind.POD else STOPPED
     things: dict[Kind, Pod | Claim | Service | Secret] = {
-        Kind.POD: seen.pods[D] if D in seen.pods else a_pod(D),
-        Kind.CLAIM: seen.claims[D],
-        Kind.SERVICE: seen.services[D],
-        Kind.SECRET: seen.secrets[D],
+        Kind.POD: observed.pods[D] if D in observed.pods else a_pod(D),
+        Kind.CLAIM: observed.claims[D],
+        Kind.SERVICE: observed.services[D],
+        Kind.SECRET: observed.secrets[D],
     }
     thing = things[kind]
-    plan = clean_up(cluster_state(having(seen, replace(thing, meta=deleting(thing.meta)))))
+    plan = clean_up(cluster_state(having(observed, replace(thing, meta=deleting(thing.meta)))))
     assert plan is None or f"delete {kind.value.kind} {D}" not in steps_of(plan)
-    assert plan is None or plan.record == seen.cluster.record
+    assert plan is None or plan.record == observed.cluster.record
 
 
-@pytest.mark.parametrize("seen", [REMOVED, STOPPED], ids=["with its Pod", "without its Pod"])
-def test_nothing_is_deleted_while_etcd_is_unreachable(seen: Observation) -> None:
-    assert only_waits(not_responding(seen))
+@pytest.mark.parametrize("observed", [REMOVED, STOPPED], ids=["with its Pod", "without its Pod"])
+def test_nothing_is_deleted_while_etcd_is_unreachable(observed: Observation) -> None:
+    assert only_waits(not_responding(observed))
 
 
-@pytest.mark.parametrize("seen", [REMOVED, STOPPED], ids=["with its Pod", "without its Pod"])
-def test_objects_of_a_member_that_etcd_lists_are_not_deleted(seen: Observation) -> None:
-    assert only_waits(with_learner(seen, D, started=False))
+@pytest.mark.parametrize("observed", [REMOVED, STOPPED], ids=["with its Pod", "without its Pod"])
+def test_objects_of_a_member_that_etcd_lists_are_not_deleted(observed: Observation) -> None:
+    assert only_waits(with_learner(observed, D, started=False))
 
 
 def test_cleanup_needs_no_member_list_before_bootstrap() -> None:
@@ -150,38 +150,38 @@ ENDING_NORMALLY: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", ENDING_NORMALLY.values(), ids=ENDING_NORMALLY)
-def test_a_terminating_pod_is_not_force_deleted_unless_its_node_is_lost(seen: Observation) -> None:
-    assert only_waits(seen)
+@pytest.mark.parametrize("observed", ENDING_NORMALLY.values(), ids=ENDING_NORMALLY)
+def test_a_terminating_pod_is_not_force_deleted_unless_its_node_is_lost(observed: Observation) -> None:
+    assert only_waits(observed)
 
 
 @pytest.mark.parametrize(
-    "seen", [not_responding(REMOVED), with_learner(REMOVED, D)], ids=["etcd is unreachable", "etcd lists it"]
+    "observed", [not_responding(REMOVED), with_learner(REMOVED, D)], ids=["etcd is unreachable", "etcd lists it"]
 )
-def test_a_pod_is_not_force_deleted_while_etcd_may_list_its_member(seen: Observation) -> None:
-    assert only_waits(having(seen, NOT_READY, a_pod(D, node="node-9")))
+def test_a_pod_is_not_force_deleted_while_etcd_may_list_its_member(observed: Observation) -> None:
+    assert only_waits(having(observed, NOT_READY, a_pod(D, node="node-9")))
 
 
 def test_a_lost_members_pod_is_kept_until_the_member_is_removed_from_etcd() -> None:
-    seen = having(STABLE, NOT_READY, a_pod(MEMBERS[2], node="node-9"))
-    seen = with_record(seen, removing=Removal(MEMBERS[2], RemovalCause.NODE_LOST, "node node-9 is not ready"))
-    assert clean_up(cluster_state(seen)) is None
+    observed = having(STABLE, NOT_READY, a_pod(MEMBERS[2], node="node-9"))
+    observed = with_record(observed, removing=Removal(MEMBERS[2], RemovalCause.NODE_LOST, "node node-9 is not ready"))
+    assert clean_up(cluster_state(observed)) is None
 
 
 def test_a_removed_member_is_dropped_from_the_record_once_its_objects_are_gone() -> None:
-    seen = with_record(
+    observed = with_record(
         STABLE, pending_cleanup=(PendingCleanup(D, retain_volume=False), PendingCleanup(E, retain_volume=False))
     )
-    plan = cleanup_plan(having(seen, a_service(E, member=True)))
-    assert plan.record.pending_cleanup == seen.cluster.record.pending_cleanup
+    plan = cleanup_plan(having(observed, a_service(E, member=True)))
+    assert plan.record.pending_cleanup == observed.cluster.record.pending_cleanup
     gone = cleanup_plan(with_record(STABLE, pending_cleanup=(PendingCleanup(D, retain_volume=False),)))
     assert (gone.record.pending_cleanup, gone.steps, gone.requeue_after) == ((), (), 0)
     assert gone.message == f"cleaned up {D}"
 
 
 def test_a_retained_claim_does_not_keep_a_removed_member_in_the_record() -> None:
-    seen = having(with_record(STABLE, pending_cleanup=(PendingCleanup(D, retain_volume=True),)), a_claim(D))
-    assert cleanup_plan(seen).record.pending_cleanup == ()
+    observed = having(with_record(STABLE, pending_cleanup=(PendingCleanup(D, retain_volume=True),)), a_claim(D))
+    assert cleanup_plan(observed).record.pending_cleanup == ()
 
 
 @pytest.mark.parametrize(
@@ -192,15 +192,15 @@ def test_a_retained_claim_does_not_keep_a_removed_member_in_the_record() -> None
 def test_a_removed_member_stays_in_the_record_while_an_object_is_being_deleted(
     thing: Pod | Claim | Service | Secret,
 ) -> None:
-    seen = with_record(STABLE, pending_cleanup=(PendingCleanup(D, retain_volume=False),))
+    observed = with_record(STABLE, pending_cleanup=(PendingCleanup(D, retain_volume=False),))
     ending = replace(thing, meta=deleting(thing.meta))
-    assert only_waits(having(seen, ending))
+    assert only_waits(having(observed, ending))
 
 
 @pytest.mark.parametrize("answered", [True, False])
 def test_a_removed_member_stays_in_the_record_while_etcd_may_list_it(*, answered: bool) -> None:
-    seen = with_record(STABLE, pending_cleanup=(PendingCleanup(D, retain_volume=False),))
-    assert only_waits(with_learner(seen, D) if answered else not_responding(seen))
+    observed = with_record(STABLE, pending_cleanup=(PendingCleanup(D, retain_volume=False),))
+    assert only_waits(with_learner(observed, D) if answered else not_responding(observed))
 
 
 UNRECORDED: dict[str, Observation] = {
@@ -210,10 +210,10 @@ UNRECORDED: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize(("kind", "seen"), UNRECORDED.items(), ids=UNRECORDED)
-def test_an_unrecorded_members_object_is_deleted(kind: str, seen: Observation) -> None:
+@pytest.mark.parametrize(("kind", "observed"), UNRECORDED.items(), ids=UNRECORDED)
+def test_an_unrecorded_members_object_is_deleted(kind: str, observed: Observation) -> None:
     """A request that reached Kubernetes late can have created it."""
-    plan = cleanup_plan(seen)
+    plan = cleanup_plan(observed)
     assert deletions(plan) == {f"delete {kind} {E}"}
     assert plan.steps[0].why == f"no record names {E}"
 
@@ -238,14 +238,14 @@ def test_an_unrecorded_member_with_data_is_kept_while_etcd_has_an_unmanaged_memb
 
 
 def test_an_unrecorded_member_with_data_is_kept_before_bootstrap() -> None:
-    seen = having(an_observation(Stage.STARTED), a_pod(E), a_claim(E))
-    assert clean_up(cluster_state(seen)) is None
+    observed = having(an_observation(Stage.STARTED), a_pod(E), a_claim(E))
+    assert clean_up(cluster_state(observed)) is None
 
 
-@pytest.mark.parametrize("seen", UNRECORDED.values(), ids=UNRECORDED)
-def test_an_unrecorded_member_is_kept_while_etcd_may_list_it(seen: Observation) -> None:
-    assert clean_up(cluster_state(not_responding(seen))) is None
-    assert clean_up(cluster_state(with_learner(seen, E, started=False))) is None
+@pytest.mark.parametrize("observed", UNRECORDED.values(), ids=UNRECORDED)
+def test_an_unrecorded_member_is_kept_while_etcd_may_list_it(observed: Observation) -> None:
+    assert clean_up(cluster_state(not_responding(observed))) is None
+    assert clean_up(cluster_state(with_learner(observed, E, started=False))) is None
 
 
 def test_objects_without_a_member_label_are_kept() -> None:
@@ -267,6 +267,8 @@ def test_cleanup_does_not_delay_the_pods_of_other_members() -> None:
 
 
 def test_members_that_etcd_lists_are_never_cleaned_up_whatever_the_record_says() -> None:
-    seen = with_record(STABLE, pending_cleanup=tuple(PendingCleanup(name, retain_volume=False) for name in MEMBERS[:3]))
-    assert only_waits(seen)
-    assert a_member(MEMBERS[0]) in seen.etcd.members.members  # type: ignore[union-attr]
+    observed = with_record(
+        STABLE, pending_cleanup=tuple(PendingCleanup(name, retain_volume=False) for name in MEMBERS[:3])
+    )
+    assert only_waits(observed)
+    assert a_member(MEMBERS[0]) in observed.etcd.members.members  # type: ignore[union-attr]

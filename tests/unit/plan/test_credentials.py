@@ -58,8 +58,8 @@ def test_secrets_are_written_for_the_operator_the_applications_and_each_member()
 def test_a_member_has_a_certificate_from_the_right_ca_for_each_encrypted_port(
     client: str, peer: str, leaves: set[str], bundles: set[str]
 ) -> None:
-    seen = an_observation(Stage.OBJECTS_CREATED, spec=a_spec(tls={"client": client, "peer": peer}))
-    wanted = secret_step(decide(seen), MEMBERS[0]).wanted
+    observed = an_observation(Stage.OBJECTS_CREATED, spec=a_spec(tls={"client": client, "peer": peer}))
+    wanted = secret_step(decide(observed), MEMBERS[0]).wanted
     assert {leaf.prefix for leaf in wanted.certificates} == leaves
     assert wanted.bundles.keys() == bundles
     cas = {"peer": IDENTITY.peer_ca_secret, "server": IDENTITY.client_ca_secret}
@@ -68,8 +68,8 @@ def test_a_member_has_a_certificate_from_the_right_ca_for_each_encrypted_port(
 
 @pytest.mark.parametrize(("mode", "keys"), [("Mutual", {"tls", "ca.crt"}), ("Server", {"ca.crt"}), ("Off", set())])
 def test_the_client_secret_has_what_applications_need_to_connect(mode: str, keys: set[str]) -> None:
-    seen = an_observation(Stage.OBJECTS_CREATED, spec=a_spec(tls={"client": mode, "peer": "Mutual"}))
-    wanted = secret_step(decide(seen), CLIENT).wanted
+    observed = an_observation(Stage.OBJECTS_CREATED, spec=a_spec(tls={"client": mode, "peer": "Mutual"}))
+    wanted = secret_step(decide(observed), CLIENT).wanted
     assert {leaf.prefix for leaf in wanted.certificates} | wanted.bundles.keys() == keys
     scheme = "http" if mode == "Off" else "https"
     assert wanted.texts == {"endpoints": f"{scheme}://orders.shop.svc:2379"}
@@ -102,32 +102,34 @@ def test_a_member_that_etcd_lists_as_never_started_may_still_start_empty() -> No
 
 
 def test_bootstrap_is_disabled_for_a_late_member_once_it_has_started() -> None:
-    seen = an_observation(Stage.STABLE)
-    late = with_data(seen.secrets[MEMBERS[2]], {"initial-cluster": BOOTSTRAP_ENABLED.encode()})
-    assert steps_of(decide(having(seen, late))) >= {f"write credentials {MEMBERS[2]}"}
+    observed = an_observation(Stage.STABLE)
+    late = with_data(observed.secrets[MEMBERS[2]], {"initial-cluster": BOOTSTRAP_ENABLED.encode()})
+    assert steps_of(decide(having(observed, late))) >= {f"write credentials {MEMBERS[2]}"}
 
 
 def test_bootstrap_is_disabled_for_a_member_that_etcd_no_longer_lists() -> None:
-    seen = listing(an_observation(Stage.BOOTSTRAPPED), A, B)
-    assert initial_cluster_value(cluster_state(seen), MEMBERS[2]) == BOOTSTRAP_DISABLED
+    observed = listing(an_observation(Stage.BOOTSTRAPPED), A, B)
+    assert initial_cluster_value(cluster_state(observed), MEMBERS[2]) == BOOTSTRAP_DISABLED
 
 
 @pytest.mark.parametrize("current", [BOOTSTRAP_ENABLED, BOOTSTRAP_DISABLED])
 def test_initial_cluster_does_not_change_while_etcd_is_unreachable(current: str) -> None:
-    seen = not_responding(an_observation(Stage.STABLE))
-    secret = with_data(seen.secrets[MEMBERS[2]], {"initial-cluster": current.encode()})
-    assert steps_of(decide(having(seen, secret))) == set()
+    observed = not_responding(an_observation(Stage.STABLE))
+    secret = with_data(observed.secrets[MEMBERS[2]], {"initial-cluster": current.encode()})
+    assert steps_of(decide(having(observed, secret))) == set()
 
 
 def test_a_secret_that_is_recreated_while_etcd_is_unreachable_disables_bootstrap() -> None:
-    seen = without(not_responding(an_observation(Stage.STABLE)), Kind.SECRET, MEMBERS[2])
-    assert secret_step(decide(seen), MEMBERS[2]).wanted.texts == {"initial-cluster": BOOTSTRAP_DISABLED}
+    observed = without(not_responding(an_observation(Stage.STABLE)), Kind.SECRET, MEMBERS[2])
+    assert secret_step(decide(observed), MEMBERS[2]).wanted.texts == {"initial-cluster": BOOTSTRAP_DISABLED}
 
 
 def test_a_missing_initial_cluster_disables_bootstrap_while_etcd_is_unreachable() -> None:
-    seen = not_responding(an_observation(Stage.STABLE))
-    secret = with_data(seen.secrets[MEMBERS[2]], {"initial-cluster": None})
-    assert secret_step(decide(having(seen, secret)), MEMBERS[2]).wanted.texts == {"initial-cluster": BOOTSTRAP_DISABLED}
+    observed = not_responding(an_observation(Stage.STABLE))
+    secret = with_data(observed.secrets[MEMBERS[2]], {"initial-cluster": None})
+    assert secret_step(decide(having(observed, secret)), MEMBERS[2]).wanted.texts == {
+        "initial-cluster": BOOTSTRAP_DISABLED
+    }
 
 
 @pytest.mark.parametrize("age", [timedelta(days=1), timedelta(days=240)])
@@ -145,29 +147,29 @@ def test_certificates_are_renewed_well_before_they_expire() -> None:
 
 
 def test_only_the_damaged_certificate_is_reissued() -> None:
-    seen = an_observation(Stage.STABLE)
-    damaged = with_data(seen.secrets[MEMBERS[1]], {"server.crt": b"garbage"})
-    plan = decide(having(seen, damaged))
+    observed = an_observation(Stage.STABLE)
+    damaged = with_data(observed.secrets[MEMBERS[1]], {"server.crt": b"garbage"})
+    plan = decide(having(observed, damaged))
     assert steps_of(plan) == {f"write credentials {MEMBERS[1]}"}
     assert secret_step(plan, MEMBERS[1]).issue == ("server",)
 
 
 @pytest.mark.parametrize("key", ["tls.key", "tls.crt"])
 def test_a_certificate_is_reissued_if_it_or_its_key_is_missing(key: str) -> None:
-    seen = an_observation(Stage.STABLE)
-    plan = decide(having(seen, with_data(seen.secrets[CLIENT], {key: None})))
+    observed = an_observation(Stage.STABLE)
+    plan = decide(having(observed, with_data(observed.secrets[CLIENT], {key: None})))
     assert secret_step(plan, CLIENT).issue == ("tls",)
 
 
 def test_a_changed_trust_bundle_is_restored_without_new_certificates() -> None:
-    seen = an_observation(Stage.STABLE)
-    plan = decide(having(seen, with_data(seen.secrets[OPERATOR], {"ca.crt": b"garbage"})))
+    observed = an_observation(Stage.STABLE)
+    plan = decide(having(observed, with_data(observed.secrets[OPERATOR], {"ca.crt": b"garbage"})))
     assert secret_step(plan, OPERATOR).issue == ()
 
 
 def test_a_secret_is_updated_only_if_it_is_the_one_that_was_observed() -> None:
-    seen = an_observation(Stage.BOOTSTRAPPED)
-    assert secret_step(decide(seen), MEMBERS[0]).target == seen.secrets[MEMBERS[0]].meta
+    observed = an_observation(Stage.BOOTSTRAPPED)
+    assert secret_step(decide(observed), MEMBERS[0]).target == observed.secrets[MEMBERS[0]].meta
 
 
 @pytest.mark.parametrize(
@@ -176,15 +178,15 @@ def test_a_secret_is_updated_only_if_it_is_the_one_that_was_observed() -> None:
     ids=str,
 )
 def test_a_damaged_ca_is_reported_and_issues_no_certificate(damage: dict[str, bytes | None]) -> None:
-    seen = without(an_observation(Stage.STABLE), Kind.SECRET, MEMBERS[0])
-    plan = decide(having(seen, with_data(seen.secrets[IDENTITY.peer_ca_secret], damage)))
+    observed = without(an_observation(Stage.STABLE), Kind.SECRET, MEMBERS[0])
+    plan = decide(having(observed, with_data(observed.secrets[IDENTITY.peer_ca_secret], damage)))
     assert f"create credentials {MEMBERS[0]}" not in steps_of(plan)
     assert "CAUnusable" in block_reasons(plan)
 
 
 def test_an_expired_ca_is_reported_and_pods_are_still_created() -> None:
-    seen = without(an_observation(Stage.STABLE, at=NOW + timedelta(days=4000)), Kind.POD, MEMBERS[0])
-    plan = decide(seen)
+    observed = without(an_observation(Stage.STABLE, at=NOW + timedelta(days=4000)), Kind.POD, MEMBERS[0])
+    plan = decide(observed)
     assert "CAUnusable" in block_reasons(plan)
     assert f"create Pod {MEMBERS[0]}" in steps_of(plan)
 
@@ -193,8 +195,8 @@ JOINING = with_joining(an_observation(Stage.STABLE), MEMBERS[3], ready=False)
 
 
 def test_a_joining_members_secret_lists_etcds_members_and_itself() -> None:
-    seen = with_record(an_observation(Stage.STABLE), joining=MEMBERS[3:5])
-    plan = write_secrets(cluster_state(seen))
+    observed = with_record(an_observation(Stage.STABLE), joining=MEMBERS[3:5])
+    plan = write_secrets(cluster_state(observed))
     assert plan is not None
     for member in MEMBERS[3:5]:
         others = initial_cluster(IDENTITY, (*MEMBERS[:3], member), a_spec().tls)
@@ -209,8 +211,8 @@ def test_a_joining_members_secret_lists_unmanaged_members_by_their_id() -> None:
 
 
 def test_a_joining_members_secret_is_updated_when_the_member_list_has_changed() -> None:
-    seen = listing(with_record(JOINING, voters=MEMBERS[:2]), A, B)
-    plan = write_secrets(cluster_state(seen))
+    observed = listing(with_record(JOINING, voters=MEMBERS[:2]), A, B)
+    plan = write_secrets(cluster_state(observed))
     assert plan is not None
     others = initial_cluster(IDENTITY, (*MEMBERS[:2], MEMBERS[3]), a_spec().tls)
     assert secret_step(plan, MEMBERS[3]).wanted.texts == {"initial-cluster": others}
@@ -219,8 +221,8 @@ def test_a_joining_members_secret_is_updated_when_the_member_list_has_changed() 
 
 def test_a_joining_member_gets_no_secret_while_etcd_is_unreachable() -> None:
     """The Secret would disable bootstrap for a member that has never started."""
-    seen = not_responding(with_record(an_observation(Stage.STABLE), joining=(MEMBERS[3],)))
-    assert write_secrets(cluster_state(seen)) is None
+    observed = not_responding(with_record(an_observation(Stage.STABLE), joining=(MEMBERS[3],)))
+    assert write_secrets(cluster_state(observed)) is None
 
 
 def test_a_joining_members_secret_is_recreated_with_bootstrap_disabled_if_etcd_has_run() -> None:
@@ -245,16 +247,16 @@ def test_bootstrap_is_disabled_for_a_learner_once_it_has_started() -> None:
 
 def test_bootstrap_is_never_enabled_again_for_a_member() -> None:
     secret = with_data(JOINING.secrets[MEMBERS[3]], {"initial-cluster": BOOTSTRAP_DISABLED.encode()})
-    seen = having(JOINING, secret)
-    assert not may_bootstrap(cluster_state(seen), MEMBERS[3])
-    assert not may_bootstrap(cluster_state(with_learner(seen, MEMBERS[3], started=False)), MEMBERS[3])
-    assert write_secrets(cluster_state(seen)) is None
+    observed = having(JOINING, secret)
+    assert not may_bootstrap(cluster_state(observed), MEMBERS[3])
+    assert not may_bootstrap(cluster_state(with_learner(observed, MEMBERS[3], started=False)), MEMBERS[3])
+    assert write_secrets(cluster_state(observed)) is None
 
 
 def test_only_a_joining_member_may_start_empty_if_etcd_does_not_list_it() -> None:
-    seen = listing(with_record(JOINING, joining=()), A, B)
-    assert not may_bootstrap(cluster_state(seen), MEMBERS[2])
-    assert not may_bootstrap(cluster_state(seen), MEMBERS[3])
+    observed = listing(with_record(JOINING, joining=()), A, B)
+    assert not may_bootstrap(cluster_state(observed), MEMBERS[2])
+    assert not may_bootstrap(cluster_state(observed), MEMBERS[3])
     assert may_bootstrap(cluster_state(JOINING), MEMBERS[3])
 
 

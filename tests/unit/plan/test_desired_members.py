@@ -51,26 +51,26 @@ LISTED = tuple(a_member(name) for name in (A, B, C))
 LONG_AGO = NOW - timedelta(hours=1)
 
 
-def record_after_sync(seen: Observation) -> MembershipRecord:
+def record_after_sync(observed: Observation) -> MembershipRecord:
     """Return the record after `sync_membership`."""
-    plan = sync_membership(cluster_state(seen))
-    return seen.cluster.record if plan is None else plan.record
+    plan = sync_membership(cluster_state(observed))
+    return observed.cluster.record if plan is None else plan.record
 
 
-def record_after_selection(seen: Observation) -> MembershipRecord:
+def record_after_selection(observed: Observation) -> MembershipRecord:
     """Return the record after `select_members`."""
-    plan = select_members(cluster_state(seen))
-    return seen.cluster.record if plan is None else plan.record
+    plan = select_members(cluster_state(observed))
+    return observed.cluster.record if plan is None else plan.record
 
 
-def with_removal(seen: Observation, member: str, cause: RemovalCause) -> Observation:
-    """Return `seen` after `member` was selected for removal."""
-    return with_record(seen, removing=Removal(member, cause, "chosen before"))
+def with_removal(observed: Observation, member: str, cause: RemovalCause) -> Observation:
+    """Return `observed` after `member` was selected for removal."""
+    return with_record(observed, removing=Removal(member, cause, "chosen before"))
 
 
-def with_bootstrap_disabled(seen: Observation, member: str) -> Observation:
-    """Return `seen` after bootstrap was disabled for `member`, because it has started."""
-    return having(seen, with_data(seen.secrets[member], {"initial-cluster": BOOTSTRAP_DISABLED.encode()}))
+def with_bootstrap_disabled(observed: Observation, member: str) -> Observation:
+    """Return `observed` after bootstrap was disabled for `member`, because it has started."""
+    return having(observed, with_data(observed.secrets[member], {"initial-cluster": BOOTSTRAP_DISABLED.encode()}))
 
 
 def test_a_member_list_that_matches_the_record_changes_nothing() -> None:
@@ -79,17 +79,17 @@ def test_a_member_list_that_matches_the_record_changes_nothing() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen", [not_responding(STABLE), an_observation(Stage.HEALTHY)], ids=["etcd is unreachable", "not bootstrapped"]
+    "observed", [not_responding(STABLE), an_observation(Stage.HEALTHY)], ids=["etcd is unreachable", "not bootstrapped"]
 )
-def test_the_record_does_not_change_without_a_member_list_or_before_bootstrap(seen: Observation) -> None:
-    seen = with_spec(with_record(seen, voters=MEMBERS[1:4]), replicas=5)
-    assert sync_membership(cluster_state(seen)) is None
-    assert select_members(cluster_state(seen)) is None
+def test_the_record_does_not_change_without_a_member_list_or_before_bootstrap(observed: Observation) -> None:
+    observed = with_spec(with_record(observed, voters=MEMBERS[1:4]), replicas=5)
+    assert sync_membership(cluster_state(observed)) is None
+    assert select_members(cluster_state(observed)) is None
 
 
 def test_a_joining_member_that_votes_is_recorded_as_a_voter() -> None:
-    seen = listing(with_joining(STABLE, D, E), *LISTED, a_member(D), a_member(E, learner=True))
-    plan = sync_membership(cluster_state(seen))
+    observed = listing(with_joining(STABLE, D, E), *LISTED, a_member(D), a_member(E, learner=True))
+    plan = sync_membership(cluster_state(observed))
     assert plan is not None
     assert (plan.record.voters, plan.record.joining) == ((A, B, C, D), (E,))
     assert (plan.record.pending_cleanup, plan.steps, plan.requeue_after) == ((), (), 0)
@@ -98,9 +98,9 @@ def test_a_joining_member_that_votes_is_recorded_as_a_voter() -> None:
 
 @pytest.mark.parametrize("keep", [True, False])
 def test_a_scaled_down_members_claim_is_retained_only_if_the_spec_says_so(*, keep: bool) -> None:
-    seen = with_spec(STABLE, storage={"whenScaled": "Retain" if keep else "Delete"})
-    seen = with_removal(listing(seen, *LISTED[:2]), C, RemovalCause.SCALE_DOWN)
-    record = record_after_sync(seen)
+    observed = with_spec(STABLE, storage={"whenScaled": "Retain" if keep else "Delete"})
+    observed = with_removal(listing(observed, *LISTED[:2]), C, RemovalCause.SCALE_DOWN)
+    record = record_after_sync(observed)
     assert (record.voters, record.removing) == ((A, B), None)
     assert record.pending_cleanup == (PendingCleanup(C, retain_volume=keep),)
 
@@ -128,20 +128,20 @@ def test_members_that_were_removed_earlier_stay_pending_cleanup() -> None:
 
 
 def test_an_unlisted_joining_member_is_dropped_if_bootstrap_is_disabled_for_it() -> None:
-    seen = with_bootstrap_disabled(with_joining(STABLE, D), D)
-    record = record_after_sync(seen)
+    observed = with_bootstrap_disabled(with_joining(STABLE, D), D)
+    record = record_after_sync(observed)
     assert (record.joining, record.pending_cleanup) == ((), (PendingCleanup(D, retain_volume=True),))
 
 
 @pytest.mark.parametrize("secret", [True, False])
 def test_a_joining_member_that_never_started_is_kept_until_etcd_lists_it(*, secret: bool) -> None:
-    seen = with_joining(STABLE, D)
-    assert sync_membership(cluster_state(seen if secret else without(seen, Kind.SECRET, D))) is None
+    observed = with_joining(STABLE, D)
+    assert sync_membership(cluster_state(observed if secret else without(observed, Kind.SECRET, D))) is None
 
 
 def test_a_learner_stays_recorded_as_a_joining_member() -> None:
-    seen = with_bootstrap_disabled(with_learner(with_joining(STABLE, D), D), D)
-    assert sync_membership(cluster_state(seen)) is None
+    observed = with_bootstrap_disabled(with_learner(with_joining(STABLE, D), D), D)
+    assert sync_membership(cluster_state(observed)) is None
 
 
 @pytest.mark.parametrize(("before", "after"), [(1, 3), (3, 5), (3, 7)])
@@ -156,8 +156,8 @@ def test_all_joining_members_are_named_at_once(before: int, after: int) -> None:
 
 
 def test_members_that_are_joining_already_count_toward_the_requested_size() -> None:
-    seen = with_spec(with_joining(STABLE, D), replicas=5)
-    record = record_after_selection(seen)
+    observed = with_spec(with_joining(STABLE, D), replicas=5)
+    record = record_after_selection(observed)
     assert record.joining[0] == D
     assert len(record.joining) == 2
 
@@ -175,9 +175,9 @@ def test_a_scale_down_selects_one_member_at_a_time_and_not_the_leader() -> None:
 
 
 def test_no_other_member_is_selected_while_one_is_being_removed() -> None:
-    seen = with_removal(with_spec(not_responding(FIVE, C), replicas=3), B, RemovalCause.NODE_LOST)
-    seen = on_nodes(not_responding(seen, B), node_2=a_node("node-2", ready=False, since=LONG_AGO))
-    assert record_after_selection(seen).removing == Removal(B, RemovalCause.NODE_LOST, "chosen before")
+    observed = with_removal(with_spec(not_responding(FIVE, C), replicas=3), B, RemovalCause.NODE_LOST)
+    observed = on_nodes(not_responding(observed, B), node_2=a_node("node-2", ready=False, since=LONG_AGO))
+    assert record_after_selection(observed).removing == Removal(B, RemovalCause.NODE_LOST, "chosen before")
 
 
 @pytest.mark.parametrize("down", [(B, C), (C, D)])
@@ -200,9 +200,9 @@ LOSSES: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", LOSSES.values(), ids=LOSSES)
-def test_a_lost_member_is_selected_for_removal_and_one_replacement_is_named(seen: Observation) -> None:
-    record = record_after_selection(seen)
+@pytest.mark.parametrize("observed", LOSSES.values(), ids=LOSSES)
+def test_a_lost_member_is_selected_for_removal_and_one_replacement_is_named(observed: Observation) -> None:
+    record = record_after_selection(observed)
     assert record.removing is not None
     assert record.removing.member == C
     assert len(record.joining) == 1
@@ -210,8 +210,10 @@ def test_a_lost_member_is_selected_for_removal_and_one_replacement_is_named(seen
 
 
 def test_a_member_is_not_replaced_during_a_short_node_outage() -> None:
-    seen = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False, since=NOW - timedelta(minutes=4)))
-    assert select_members(cluster_state(seen)) is None
+    observed = on_nodes(
+        not_responding(STABLE, C), node_3=a_node("node-3", ready=False, since=NOW - timedelta(minutes=4))
+    )
+    assert select_members(cluster_state(observed)) is None
 
 
 def test_two_lost_members_are_replaced_one_at_a_time() -> None:
@@ -219,8 +221,8 @@ def test_two_lost_members_are_replaced_one_at_a_time() -> None:
     assert record.removing is not None
     assert record.removing.member == D
     assert len(record.joining) == 1
-    seen = losing(with_record(FIVE, removing=record.removing, joining=record.joining), D, E)
-    assert select_members(cluster_state(seen)) is None
+    observed = losing(with_record(FIVE, removing=record.removing, joining=record.joining), D, E)
+    assert select_members(cluster_state(observed)) is None
 
 
 def test_no_member_is_replaced_without_a_quorum_of_healthy_voters() -> None:
@@ -235,10 +237,10 @@ def test_healthy_voters_keep_a_quorum_whichever_member_is_selected(
 ) -> None:
     lost = data.draw(st.sets(st.sampled_from(MEMBERS[:size]), max_size=size - 1))
     unreachable = data.draw(st.sets(st.sampled_from(MEMBERS[:size]), max_size=size - 1)) - lost
-    seen = with_spec(an_observation(Stage.STABLE, members=size), replicas=requested)
-    seen = losing(seen, *sorted(lost)) if lost else seen
-    seen = not_responding(seen, *sorted(unreachable)) if unreachable else seen
-    record = record_after_selection(seen)
+    observed = with_spec(an_observation(Stage.STABLE, members=size), replicas=requested)
+    observed = losing(observed, *sorted(lost)) if lost else observed
+    observed = not_responding(observed, *sorted(unreachable)) if unreachable else observed
+    record = record_after_selection(observed)
     healthy = size - len(lost | unreachable)
     if record.removing is None:
         return
@@ -251,8 +253,8 @@ def test_healthy_voters_keep_a_quorum_whichever_member_is_selected(
 
 
 def test_a_scale_down_is_cancelled_when_replicas_is_raised_again() -> None:
-    seen = with_spec(with_removal(FIVE, B, RemovalCause.SCALE_DOWN), replicas=5)
-    plan = select_members(cluster_state(seen))
+    observed = with_spec(with_removal(FIVE, B, RemovalCause.SCALE_DOWN), replicas=5)
+    plan = select_members(cluster_state(observed))
     assert plan is not None
     assert (plan.record.removing, plan.record.joining) == (None, ())
     assert plan.message == f"{B} will not be removed"
@@ -263,8 +265,8 @@ def test_a_scale_down_continues_while_there_are_too_many_members() -> None:
 
 
 def test_a_replacement_is_cancelled_if_the_member_is_healthy_again() -> None:
-    seen = with_removal(with_joining(STABLE, D), C, RemovalCause.DATA_LOST)
-    record = record_after_selection(seen)
+    observed = with_removal(with_joining(STABLE, D), C, RemovalCause.DATA_LOST)
+    record = record_after_selection(observed)
     assert (record.removing, record.joining, record.pending_cleanup) == (
         None,
         (),
@@ -273,13 +275,13 @@ def test_a_replacement_is_cancelled_if_the_member_is_healthy_again() -> None:
 
 
 def test_a_replacement_for_lost_data_continues_while_the_member_is_unhealthy() -> None:
-    seen = with_removal(with_joining(not_responding(STABLE, C), D), C, RemovalCause.DATA_LOST)
-    assert select_members(cluster_state(seen)) is None
+    observed = with_removal(with_joining(not_responding(STABLE, C), D), C, RemovalCause.DATA_LOST)
+    assert select_members(cluster_state(observed)) is None
 
 
 def test_a_replacement_is_cancelled_when_the_node_is_back_before_the_member_responds() -> None:
-    seen = on_nodes(not_responding(STABLE, C))
-    record = record_after_selection(with_removal(with_joining(seen, D), C, RemovalCause.NODE_LOST))
+    observed = on_nodes(not_responding(STABLE, C))
+    record = record_after_selection(with_removal(with_joining(observed, D), C, RemovalCause.NODE_LOST))
     assert (record.removing, record.joining, record.pending_cleanup) == (
         None,
         (),
@@ -288,12 +290,12 @@ def test_a_replacement_is_cancelled_when_the_node_is_back_before_the_member_resp
 
 
 def test_a_replacement_continues_while_the_node_is_lost() -> None:
-    seen = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False, since=LONG_AGO))
-    assert select_members(cluster_state(with_removal(with_joining(seen, D), C, RemovalCause.NODE_LOST))) is None
+    observed = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False, since=LONG_AGO))
+    assert select_members(cluster_state(with_removal(with_joining(observed, D), C, RemovalCause.NODE_LOST))) is None
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         replace(not_responding(STABLE, C), nodes={}),
         replace(not_responding(STABLE, C), nodes=Unknown("forbidden")),
@@ -301,9 +303,9 @@ def test_a_replacement_continues_while_the_node_is_lost() -> None:
     ],
     ids=["its node is unknown", "nodes can't be read any more", "its node is lost again"],
 )
-def test_a_replacement_continues_until_the_node_is_known_to_be_back(seen: Observation) -> None:
-    seen = with_record(seen, removing=Removal(C, RemovalCause.NODE_LOST, "chosen before"))
-    assert record_after_selection(seen).removing == seen.cluster.record.removing
+def test_a_replacement_continues_until_the_node_is_known_to_be_back(observed: Observation) -> None:
+    observed = with_record(observed, removing=Removal(C, RemovalCause.NODE_LOST, "chosen before"))
+    assert record_after_selection(observed).removing == observed.cluster.record.removing
 
 
 JOINING: dict[str, Observation] = {
@@ -314,17 +316,17 @@ JOINING: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", JOINING.values(), ids=JOINING)
-def test_joining_members_are_dropped_when_they_are_no_longer_requested(seen: Observation) -> None:
-    record = record_after_selection(with_spec(seen, replicas=3))
+@pytest.mark.parametrize("observed", JOINING.values(), ids=JOINING)
+def test_joining_members_are_dropped_when_they_are_no_longer_requested(observed: Observation) -> None:
+    record = record_after_selection(with_spec(observed, replicas=3))
     assert record.joining == ()
     assert record.pending_cleanup == (PendingCleanup(D, retain_volume=False), PendingCleanup(E, retain_volume=False))
     assert record.voters == (A, B, C)
 
 
-@pytest.mark.parametrize("seen", JOINING.values(), ids=JOINING)
-def test_joining_members_are_kept_while_they_are_requested(seen: Observation) -> None:
-    assert select_members(cluster_state(with_spec(seen, replicas=5))) is None
+@pytest.mark.parametrize("observed", JOINING.values(), ids=JOINING)
+def test_joining_members_are_kept_while_they_are_requested(observed: Observation) -> None:
+    assert select_members(cluster_state(with_spec(observed, replicas=5))) is None
 
 
 def test_names_of_dropped_members_are_never_reused() -> None:
@@ -338,34 +340,34 @@ def test_names_of_dropped_members_are_never_reused() -> None:
 
 
 def test_a_new_voter_that_is_no_longer_requested_is_scaled_down() -> None:
-    seen = listing(with_joining(STABLE, D), *LISTED, a_member(D))
-    seen = with_record(with_spec(seen, replicas=3), voters=(A, B, C, D), joining=())
-    assert record_after_selection(seen).removing is not None
+    observed = listing(with_joining(STABLE, D), *LISTED, a_member(D))
+    observed = with_record(with_spec(observed, replicas=3), voters=(A, B, C, D), joining=())
+    assert record_after_selection(observed).removing is not None
 
 
 def test_a_dropped_learner_is_removed_from_etcd_before_its_objects_are_deleted() -> None:
-    seen = with_record(with_learner(STABLE, D), pending_cleanup=(PendingCleanup(D, retain_volume=False),))
-    plan = decide(seen)
+    observed = with_record(with_learner(STABLE, D), pending_cleanup=(PendingCleanup(D, retain_volume=False),))
+    plan = decide(observed)
     assert f"remove {D}" in steps_of(plan)
     assert deletions(plan) == set()
 
 
 def test_joining_members_with_the_least_progress_are_dropped_first() -> None:
-    seen = with_joining(STABLE, D, E, F, ready=False)
-    seen = with_spec(having(seen, a_joining_pod(F, peers=(A,))), replicas=5)
-    assert record_after_selection(with_learner(seen, E)).joining == (E, F)
+    observed = with_joining(STABLE, D, E, F, ready=False)
+    observed = with_spec(having(observed, a_joining_pod(F, peers=(A,))), replicas=5)
+    assert record_after_selection(with_learner(observed, E)).joining == (E, F)
 
 
 def test_a_learner_is_kept_rather_than_a_member_that_is_ready_to_join() -> None:
-    seen = with_spec(with_joining(STABLE, D, E), replicas=5)
-    seen = losing(with_learner(seen, E), C)
-    record = record_after_selection(with_spec(seen, replicas=3))
+    observed = with_spec(with_joining(STABLE, D, E), replicas=5)
+    observed = losing(with_learner(observed, E), C)
+    record = record_after_selection(with_spec(observed, replicas=3))
     assert (record.joining, record.pending_cleanup) == ((E,), (PendingCleanup(D, retain_volume=False),))
 
 
 def test_a_joining_member_on_a_lost_node_is_dropped_and_another_one_named() -> None:
-    seen = on_nodes(with_joining(STABLE, D, E), node_4=a_node("node-4", ready=False, since=LONG_AGO))
-    record = record_after_selection(with_spec(seen, replicas=5))
+    observed = on_nodes(with_joining(STABLE, D, E), node_4=a_node("node-4", ready=False, since=LONG_AGO))
+    record = record_after_selection(with_spec(observed, replicas=5))
     assert record.joining[0] == E
     assert D not in record.joining
     assert len(record.joining) == 2
@@ -373,14 +375,14 @@ def test_a_joining_member_on_a_lost_node_is_dropped_and_another_one_named() -> N
 
 
 def test_a_joining_member_that_started_and_lost_its_data_is_dropped() -> None:
-    seen = with_spec(with_bootstrap_disabled(with_joining(STABLE, D, ready=False), D), replicas=5)
-    assert D not in record_after_selection(having(seen, a_claim(D, lost=True))).joining
+    observed = with_spec(with_bootstrap_disabled(with_joining(STABLE, D, ready=False), D), replicas=5)
+    assert D not in record_after_selection(having(observed, a_claim(D, lost=True))).joining
 
 
 def test_an_unschedulable_joining_member_is_kept() -> None:
     stuck = a_pod(D, running=False, problem=Problem(Cause.UNSCHEDULABLE, "0/3 nodes are available"))
-    seen = having(with_joining(STABLE, D, E), stuck)
-    assert select_members(cluster_state(with_spec(seen, replicas=5))) is None
+    observed = having(with_joining(STABLE, D, E), stuck)
+    assert select_members(cluster_state(with_spec(observed, replicas=5))) is None
 
 
 def test_no_member_is_selected_while_etcd_has_an_unmanaged_voter() -> None:
@@ -394,47 +396,50 @@ def test_members_are_selected_although_etcd_has_an_unmanaged_learner() -> None:
 
 
 def test_a_learner_that_lost_its_data_is_dropped() -> None:
-    seen = with_spec(with_learner(with_joining(STABLE, D, E), D), replicas=5)
-    record = record_after_selection(losing(seen, D))
+    observed = with_spec(with_learner(with_joining(STABLE, D, E), D), replicas=5)
+    record = record_after_selection(losing(observed, D))
     assert D not in record.joining
     assert record.pending_cleanup == (PendingCleanup(D, retain_volume=False),)
 
 
 def test_a_learner_on_a_lost_node_is_dropped_only_after_a_long_outage() -> None:
-    seen = with_spec(not_responding(with_learner(with_joining(STABLE, D, E), D), D), replicas=5)
-    short = on_nodes(seen, node_4=a_node("node-4", ready=False, since=NOW))
+    observed = with_spec(not_responding(with_learner(with_joining(STABLE, D, E), D), D), replicas=5)
+    short = on_nodes(observed, node_4=a_node("node-4", ready=False, since=NOW))
     assert select_members(cluster_state(short)) is None
-    assert D not in record_after_selection(on_nodes(seen, node_4=a_node("node-4", ready=False, since=LONG_AGO))).joining
+    assert (
+        D
+        not in record_after_selection(on_nodes(observed, node_4=a_node("node-4", ready=False, since=LONG_AGO))).joining
+    )
 
 
 CRASHING = a_pod(D, problem=Problem(Cause.CRASHING, "OOMKilled"))
 
 
 def test_a_crashing_learner_is_dropped_only_if_a_lost_member_must_be_replaced() -> None:
-    seen = having(with_learner(with_joining(STABLE, D, E), D), CRASHING)
-    assert select_members(cluster_state(with_spec(seen, replicas=5))) is None
-    record = record_after_selection(with_spec(losing(seen, C), replicas=5))
+    observed = having(with_learner(with_joining(STABLE, D, E), D), CRASHING)
+    assert select_members(cluster_state(with_spec(observed, replicas=5))) is None
+    record = record_after_selection(with_spec(losing(observed, C), replicas=5))
     assert D not in record.joining
     assert record.removing is not None
 
 
 def test_a_crashing_learner_is_dropped_and_all_voters_kept_at_the_requested_size() -> None:
-    seen = having(with_learner(with_joining(STABLE, D), D), CRASHING)
-    seen = with_removal(with_spec(seen, replicas=3), C, RemovalCause.SCALE_DOWN)
-    assert D not in record_after_selection(seen).joining
-    seen = with_record(with_spec(seen, replicas=2), voters=MEMBERS[:3])
-    assert record_after_selection(with_spec(seen, replicas=3)).removing is None
+    observed = having(with_learner(with_joining(STABLE, D), D), CRASHING)
+    observed = with_removal(with_spec(observed, replicas=3), C, RemovalCause.SCALE_DOWN)
+    assert D not in record_after_selection(observed).joining
+    observed = with_record(with_spec(observed, replicas=2), voters=MEMBERS[:3])
+    assert record_after_selection(with_spec(observed, replicas=3)).removing is None
 
 
 def test_a_crashing_member_that_is_not_a_learner_yet_is_kept_as_the_replacement() -> None:
-    seen = having(with_joining(STABLE, D), replace(CRASHING, running=False, etcd_has_run=False))
-    assert D in record_after_selection(with_spec(losing(seen, C), replicas=3)).joining
+    observed = having(with_joining(STABLE, D), replace(CRASHING, running=False, etcd_has_run=False))
+    assert D in record_after_selection(with_spec(losing(observed, C), replicas=3)).joining
 
 
 def test_a_joining_member_whose_volume_is_not_empty_is_dropped() -> None:
     full = a_pod(D, running=False, problem=Problem(Cause.DATA_LOST, "the volume holds the data of another"))
-    seen = with_spec(having(with_joining(STABLE, D, E), full), replicas=5)
-    assert D not in record_after_selection(seen).joining
+    observed = with_spec(having(with_joining(STABLE, D, E), full), replicas=5)
+    assert D not in record_after_selection(observed).joining
 
 
 def test_an_unlisted_joining_member_is_dropped_if_etcd_has_run_in_its_pod() -> None:
@@ -444,8 +449,10 @@ def test_an_unlisted_joining_member_is_dropped_if_etcd_has_run_in_its_pod() -> N
 
 
 def test_a_dropped_learner_that_was_promoted_meanwhile_is_recorded_as_a_voter() -> None:
-    seen = with_record(listing(STABLE, *LISTED, a_member(D)), pending_cleanup=(PendingCleanup(D, retain_volume=False),))
-    record = record_after_sync(seen)
+    observed = with_record(
+        listing(STABLE, *LISTED, a_member(D)), pending_cleanup=(PendingCleanup(D, retain_volume=False),)
+    )
+    record = record_after_sync(observed)
     assert (record.voters, record.pending_cleanup) == ((A, B, C, D), ())
 
 
@@ -457,9 +464,9 @@ CHANGED_URL: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", CHANGED_URL.values(), ids=CHANGED_URL)
-def test_a_member_with_a_changed_peer_url_is_still_recognized(seen: Observation) -> None:
-    assert sync_membership(cluster_state(seen)) is None
+@pytest.mark.parametrize("observed", CHANGED_URL.values(), ids=CHANGED_URL)
+def test_a_member_with_a_changed_peer_url_is_still_recognized(observed: Observation) -> None:
+    assert sync_membership(cluster_state(observed)) is None
 
 
 def test_an_unmanaged_member_is_not_taken_for_a_removed_one() -> None:
@@ -470,27 +477,31 @@ def test_an_unmanaged_member_is_not_taken_for_a_removed_one() -> None:
 
 
 def test_a_scale_down_removes_the_unhealthy_member_instead_of_the_selected_one() -> None:
-    seen = with_spec(with_removal(not_responding(FIVE, C), B, RemovalCause.SCALE_DOWN), replicas=3)
-    assert record_after_selection(seen).removing == Removal(
+    observed = with_spec(with_removal(not_responding(FIVE, C), B, RemovalCause.SCALE_DOWN), replicas=3)
+    assert record_after_selection(observed).removing == Removal(
         C, RemovalCause.SCALE_DOWN, "spec.replicas is 3, and there are 5 members"
     )
 
 
 def test_a_stopping_member_is_still_removed_when_another_one_does_not_respond() -> None:
-    seen = having(not_responding(FIVE, C), a_pod(B, voter=True, deleting=True))
-    assert select_members(cluster_state(with_spec(with_removal(seen, B, RemovalCause.SCALE_DOWN), replicas=3))) is None
+    observed = having(not_responding(FIVE, C), a_pod(B, voter=True, deleting=True))
+    assert (
+        select_members(cluster_state(with_spec(with_removal(observed, B, RemovalCause.SCALE_DOWN), replicas=3))) is None
+    )
 
 
 def test_a_stopping_member_is_kept_when_it_is_requested_again() -> None:
-    seen = having(FIVE, a_pod(B, voter=True, deleting=True))
-    assert record_after_selection(with_removal(seen, B, RemovalCause.SCALE_DOWN)).removing is None
+    observed = having(FIVE, a_pod(B, voter=True, deleting=True))
+    assert record_after_selection(with_removal(observed, B, RemovalCause.SCALE_DOWN)).removing is None
 
 
 def test_a_scale_down_is_cancelled_while_there_is_no_quorum() -> None:
-    seen = with_spec(with_removal(not_responding(FIVE, C, D, E), B, RemovalCause.SCALE_DOWN), replicas=3)
-    assert record_after_selection(seen).removing is None
+    observed = with_spec(with_removal(not_responding(FIVE, C, D, E), B, RemovalCause.SCALE_DOWN), replicas=3)
+    assert record_after_selection(observed).removing is None
 
 
 def test_a_scale_down_continues_after_the_member_has_stopped() -> None:
-    seen = without(not_responding(FIVE, B), Kind.POD, B)
-    assert select_members(cluster_state(with_spec(with_removal(seen, B, RemovalCause.SCALE_DOWN), replicas=3))) is None
+    observed = without(not_responding(FIVE, B), Kind.POD, B)
+    assert (
+        select_members(cluster_state(with_spec(with_removal(observed, B, RemovalCause.SCALE_DOWN), replicas=3))) is None
+    )

@@ -60,9 +60,9 @@ def test_a_joining_member_is_not_ready_while_its_start_check_does_not_run(pod: P
 
 
 def test_a_learner_that_responds_gets_time_to_catch_up() -> None:
-    seen = with_learner(with_joining(STABLE, D), D, applied=1)
-    seen = having(seen, replace(seen.pods[D], first_start=True))
-    assert "catch up" in wait_message(next_change(with_spec(seen, replicas=4)))
+    observed = with_learner(with_joining(STABLE, D), D, applied=1)
+    observed = having(observed, replace(observed.pods[D], first_start=True))
+    assert "catch up" in wait_message(next_change(with_spec(observed, replicas=4)))
 
 
 def test_a_member_that_etcd_lists_with_another_address_does_not_count_as_removed() -> None:
@@ -78,15 +78,15 @@ def test_a_member_that_was_chosen_for_removal_is_kept_while_another_one_is_drain
 
 
 def test_a_member_that_responds_is_kept_although_its_node_is_not_ready() -> None:
-    seen = with_record(STABLE, removing=Removal(B, RemovalCause.NODE_LOST, "node node-1 is not ready"))
-    plan = select_members(cluster_state(having(seen, a_node("node-1", ready=False))))
+    observed = with_record(STABLE, removing=Removal(B, RemovalCause.NODE_LOST, "node node-1 is not ready"))
+    plan = select_members(cluster_state(having(observed, a_node("node-1", ready=False))))
     assert plan is not None
     assert plan.record.removing is None
 
 
 def test_no_other_member_is_removed_after_a_user_removed_the_surplus_one() -> None:
-    seen = without(with_spec(STABLE, replicas=2), Kind.POD, C)
-    plan = decide(listing(seen, a_member(A), a_member(B)))
+    observed = without(with_spec(STABLE, replicas=2), Kind.POD, C)
+    plan = decide(listing(observed, a_member(A), a_member(B)))
     assert plan.action == "SyncMembership"
     assert plan.record.removing is None
 
@@ -103,8 +103,8 @@ def test_a_pod_that_found_the_data_of_another_member_is_not_replaced_repeatedly(
 
 
 def test_a_starting_member_keeps_its_pod_while_its_claim_is_being_deleted() -> None:
-    seen = having(not_responding(STABLE, B), a_pod(B, running=False, voter=True), a_claim(B, deleting=True))
-    assert deletions(decide(seen)) == set()
+    observed = having(not_responding(STABLE, B), a_pod(B, running=False, voter=True), a_claim(B, deleting=True))
+    assert deletions(decide(observed)) == set()
 
 
 def test_the_objects_of_a_joining_member_are_kept_while_its_claim_has_no_volume() -> None:
@@ -119,8 +119,8 @@ def test_a_retained_claim_is_kept_although_it_has_no_volume() -> None:
 
 
 def test_a_claim_that_is_being_deleted_keeps_its_owner() -> None:
-    seen = with_spec(STABLE, storage={"whenDeleted": "Delete"})
-    plan = set_claim_owner(cluster_state(having(seen, a_claim(B, deleting=True))))
+    observed = with_spec(STABLE, storage={"whenDeleted": "Delete"})
+    plan = set_claim_owner(cluster_state(having(observed, a_claim(B, deleting=True))))
     assert plan is not None
     assert steps_of(plan) == {f"patch PersistentVolumeClaim {A}", f"patch PersistentVolumeClaim {C}"}
 
@@ -128,16 +128,16 @@ def test_a_claim_that_is_being_deleted_keeps_its_owner() -> None:
 def test_a_member_name_is_not_reused_while_a_claim_or_etcds_list_has_it() -> None:
     (drawn,) = cluster_state(STABLE).fresh_names(1)
     stray = a_member(drawn, started=False, learner=True)
-    for seen in (having(STABLE, a_claim(drawn)), listing(STABLE, a_member(A), a_member(B), a_member(C), stray)):
-        assert cluster_state(seen).fresh_names(1) != (drawn,)
+    for observed in (having(STABLE, a_claim(drawn)), listing(STABLE, a_member(A), a_member(B), a_member(C), stray)):
+        assert cluster_state(observed).fresh_names(1) != (drawn,)
 
 
 def test_the_shortest_requeue_time_counts() -> None:
     ending = a_pod(E, deleting=True)
-    seen = with_learner(with_joining(STABLE, D), D, applied=1)
-    seen = having(
-        with_record(with_spec(seen, replicas=4), pending_cleanup=(PendingCleanup(E, retain_volume=False),)), ending
+    observed = with_learner(with_joining(STABLE, D), D, applied=1)
+    observed = having(
+        with_record(with_spec(observed, replicas=4), pending_cleanup=(PendingCleanup(E, retain_volume=False),)), ending
     )
-    plan = decide(seen)
+    plan = decide(observed)
     assert plan.steps == ()
     assert plan.requeue_after < 1

@@ -39,11 +39,11 @@ WITH_CLAIM = on_nodes(with_joining(STABLE, D, ready=False), **HAVE_IMAGE)
 def is_added(*, pulled: bool, images: frozenset[str] = IMAGE) -> bool:
     """Return whether D is added to etcd when its start check runs on a node with these images."""
     nodes = {**HAVE_IMAGE, "node_4": a_node("node-4", images=images)}
-    seen = with_joining(STABLE, D)
-    seen = on_nodes(having(seen, a_joining_pod(D, peers=(A,), pulls_image_first=pulled)), **nodes)
-    plan = reconfigure(cluster_state(seen))
+    observed = with_joining(STABLE, D)
+    observed = on_nodes(having(observed, a_joining_pod(D, peers=(A,), pulls_image_first=pulled)), **nodes)
+    plan = reconfigure(cluster_state(observed))
     added = plan is not None and steps_of(plan) == {f"add {D}"}
-    deleted = ensure_pods(cluster_state(seen))
+    deleted = ensure_pods(cluster_state(observed))
     assert (deleted is None) is added
     if deleted is not None:
         assert steps_of(deleted) == {f"delete Pod {D}"}
@@ -57,10 +57,10 @@ KNOWN = {
 }
 
 
-@pytest.mark.parametrize("seen", KNOWN.values(), ids=KNOWN)
-def test_etcds_image_is_known_to_be_present(seen: object) -> None:
-    assert isinstance(seen, type(WITH_CLAIM))
-    assert has_image(cluster_state(seen), D)
+@pytest.mark.parametrize("observed", KNOWN.values(), ids=KNOWN)
+def test_etcds_image_is_known_to_be_present(observed: object) -> None:
+    assert isinstance(observed, type(WITH_CLAIM))
+    assert has_image(cluster_state(observed), D)
 
 
 UNKNOWN = {
@@ -75,10 +75,10 @@ UNKNOWN = {
 }
 
 
-@pytest.mark.parametrize("seen", UNKNOWN.values(), ids=UNKNOWN)
-def test_etcds_image_may_be_missing(seen: object) -> None:
-    assert isinstance(seen, type(WITH_CLAIM))
-    assert not has_image(cluster_state(seen), D)
+@pytest.mark.parametrize("observed", UNKNOWN.values(), ids=UNKNOWN)
+def test_etcds_image_may_be_missing(observed: object) -> None:
+    assert isinstance(observed, type(WITH_CLAIM))
+    assert not has_image(cluster_state(observed), D)
 
 
 @pytest.mark.parametrize("there", [True, False])

@@ -37,10 +37,10 @@ def test_the_cluster_id_is_recorded_before_any_step_runs() -> None:
 
 
 def test_a_cluster_bootstraps_although_one_member_has_not_started() -> None:
-    seen = not_responding(an_observation(Stage.HEALTHY), MEMBERS[2])
+    observed = not_responding(an_observation(Stage.HEALTHY), MEMBERS[2])
     late = a_member(MEMBERS[2], started=False)
-    seen = listing(seen, a_member(MEMBERS[0]), a_member(MEMBERS[1]), late)
-    assert decide(seen).record.bootstrapped
+    observed = listing(observed, a_member(MEMBERS[0]), a_member(MEMBERS[1]), late)
+    assert decide(observed).record.bootstrapped
 
 
 def test_a_cluster_without_tls_bootstraps() -> None:
@@ -67,22 +67,22 @@ def test_a_cluster_has_not_bootstrapped_if_etcd_lists_other_members(members: tup
 
 def test_members_of_an_abandoned_bootstrap_are_not_taken_for_the_new_cluster() -> None:
     abandoned = tuple(PendingCleanup(name, retain_volume=False) for name in MEMBERS[:3])
-    seen = with_record(an_observation(Stage.HEALTHY), voters=MEMBERS[3:6], pending_cleanup=abandoned)
-    plan = decide(seen)
+    observed = with_record(an_observation(Stage.HEALTHY), voters=MEMBERS[3:6], pending_cleanup=abandoned)
+    plan = decide(observed)
     assert not plan.record.bootstrapped
     assert plan.blocked == ()
 
 
 def test_a_recorded_cluster_id_never_changes() -> None:
-    seen = listing(an_observation(Stage.STABLE), A, B, C, cluster_id=CLUSTER_ID + 1)
-    assert decide(seen).record.cluster_id == CLUSTER_ID
+    observed = listing(an_observation(Stage.STABLE), A, B, C, cluster_id=CLUSTER_ID + 1)
+    assert decide(observed).record.cluster_id == CLUSTER_ID
 
 
 def test_the_version_that_runs_is_recorded_at_bootstrap() -> None:
-    seen = with_record(an_observation(Stage.HEALTHY), target_version="3.7.3", previous_version="3.5.35")
-    record = decide(seen).record
+    observed = with_record(an_observation(Stage.HEALTHY), target_version="3.7.3", previous_version="3.5.35")
+    record = decide(observed).record
     assert (record.target_version, record.previous_version) == ("3.6.16", None)
-    unanswered = replace(seen, etcd=replace(seen.etcd, views={}))
+    unanswered = replace(observed, etcd=replace(observed.etcd, views={}))
     assert decide(unanswered).record.target_version == "3.7.3"
 
 
@@ -94,11 +94,11 @@ def test_the_cluster_id_is_recorded_even_if_replicas_has_changed(replicas: int) 
 
 
 def test_an_unreachable_cluster_with_a_leader_is_not_bootstrapped_again() -> None:
-    seen = with_spec(not_responding(an_observation(Stage.HEALTHY)), replicas=5)
-    plan = decide(seen)
-    assert plan.record == seen.cluster.record
+    observed = with_spec(not_responding(an_observation(Stage.HEALTHY)), replicas=5)
+    plan = decide(observed)
+    assert plan.record == observed.cluster.record
     assert not any(isinstance(step, Delete) for step in plan.steps)
     (block,) = plan.blocked
     assert (block.action, block.reason) == ("resize to 5 members", BlockReason.NO_QUORUM)
     assert block.message.startswith("3 members have bootstrapped, but none responds to the operator")
-    assert decide(with_spec(seen, replicas=3)).blocked == ()
+    assert decide(with_spec(observed, replicas=3)).blocked == ()

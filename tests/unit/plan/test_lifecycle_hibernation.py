@@ -39,16 +39,16 @@ STABLE = an_observation(Stage.STABLE)
 ALL = (A, B, C)
 
 
-def with_zero_replicas(seen: Observation) -> Observation:
-    """Return `seen` with `replicas: 0`."""
-    return with_spec(seen, replicas=0)
+def with_zero_replicas(observed: Observation) -> Observation:
+    """Return `observed` with `replicas: 0`."""
+    return with_spec(observed, replicas=0)
 
 
-def stopped(seen: Observation) -> Observation:
-    """Return `seen` after all Pods have ended."""
-    for name in seen.pods:
-        seen = without(seen, Kind.POD, name)
-    return not_responding(seen)
+def stopped(observed: Observation) -> Observation:
+    """Return `observed` after all Pods have ended."""
+    for name in observed.pods:
+        observed = without(observed, Kind.POD, name)
+    return not_responding(observed)
 
 
 def test_a_cluster_with_replicas_does_not_hibernate() -> None:
@@ -68,11 +68,11 @@ STATES = {
 }
 
 
-@pytest.mark.parametrize("seen", STATES.values(), ids=STATES)
-def test_hibernation_deletes_all_pods_and_does_nothing_else(seen: Observation) -> None:
-    plan = decide(with_zero_replicas(seen))
-    assert steps_of(plan) == {f"delete Pod {name}" for name in seen.pods}
-    assert (plan.action, plan.record) == ("Hibernate", seen.cluster.record)
+@pytest.mark.parametrize("observed", STATES.values(), ids=STATES)
+def test_hibernation_deletes_all_pods_and_does_nothing_else(observed: Observation) -> None:
+    plan = decide(with_zero_replicas(observed))
+    assert steps_of(plan) == {f"delete Pod {name}" for name in observed.pods}
+    assert (plan.action, plan.record) == ("Hibernate", observed.cluster.record)
 
 
 def test_the_cluster_id_is_recorded_before_hibernation() -> None:
@@ -82,23 +82,23 @@ def test_the_cluster_id_is_recorded_before_hibernation() -> None:
 
 
 def test_hibernation_waits_for_the_last_pod() -> None:
-    seen = having(stopped(with_zero_replicas(STABLE)), a_pod(B, deleting=True))
-    assert decide(seen).message == f"waiting for {B} to stop"
-    assert decide(seen).steps == ()
+    observed = having(stopped(with_zero_replicas(STABLE)), a_pod(B, deleting=True))
+    assert decide(observed).message == f"waiting for {B} to stop"
+    assert decide(observed).steps == ()
 
 
-@pytest.mark.parametrize("seen", STATES.values(), ids=STATES)
-def test_a_hibernated_cluster_runs_no_steps_and_keeps_its_record(seen: Observation) -> None:
-    plan = decide(stopped(with_zero_replicas(seen)))
-    claims_gone = {C} - set(seen.claims)
-    assert (plan.action, plan.steps, plan.record) == ("Hibernated", (), seen.cluster.record)
+@pytest.mark.parametrize("observed", STATES.values(), ids=STATES)
+def test_a_hibernated_cluster_runs_no_steps_and_keeps_its_record(observed: Observation) -> None:
+    plan = decide(stopped(with_zero_replicas(observed)))
+    claims_gone = {C} - set(observed.claims)
+    assert (plan.action, plan.steps, plan.record) == ("Hibernated", (), observed.cluster.record)
     assert {block.action for block in plan.blocked} == {f"start {name}" for name in claims_gone}
 
 
 def test_the_when_deleted_policy_applies_to_the_claims_of_a_hibernated_cluster() -> None:
-    seen = stopped(with_zero_replicas(STABLE))
-    seen = with_spec(seen, storage={"whenDeleted": WhenDeleted.DELETE}, replicas=0)
-    plan = decide(seen)
+    observed = stopped(with_zero_replicas(STABLE))
+    observed = with_spec(observed, storage={"whenDeleted": WhenDeleted.DELETE}, replicas=0)
+    plan = decide(observed)
     assert steps_of(plan) == {f"patch PersistentVolumeClaim {name}" for name in ALL}
 
 
@@ -109,30 +109,32 @@ def test_removed_members_are_not_cleaned_up_during_hibernation() -> None:
     assert decide(removed).steps == ()
 
 
-@pytest.mark.parametrize("seen", [STABLE, not_responding(STABLE)], ids=["the member responds", "no member responds"])
-def test_no_member_is_stopped_if_that_would_delete_a_members_data(seen: Observation) -> None:
-    plan = decide(having(with_zero_replicas(seen), a_claim(B, deleting=True)))
+@pytest.mark.parametrize(
+    "observed", [STABLE, not_responding(STABLE)], ids=["the member responds", "no member responds"]
+)
+def test_no_member_is_stopped_if_that_would_delete_a_members_data(observed: Observation) -> None:
+    plan = decide(having(with_zero_replicas(observed), a_claim(B, deleting=True)))
     assert (plan.action, plan.steps) == ("Blocked", ())
     assert plan.blocked[0].reason == BlockReason.DATA_LOST
     assert f"the claim of {B} is being deleted, and its data with it when the Pod ends" in plan.message
 
 
 def test_a_claim_that_is_being_deleted_does_not_block_hibernation_if_its_pod_stops_anyway() -> None:
-    seen = having(with_zero_replicas(STABLE), a_claim(B, deleting=True), a_pod(B, deleting=True))
-    assert steps_of(decide(seen)) == {f"delete Pod {name}" for name in (A, C)}
+    observed = having(with_zero_replicas(STABLE), a_claim(B, deleting=True), a_pod(B, deleting=True))
+    assert steps_of(decide(observed)) == {f"delete Pod {name}" for name in (A, C)}
 
 
 def test_a_pod_that_cannot_end_on_a_lost_node_is_reported() -> None:
     lost_node = a_node("node-2", ready=False, since=NOW)
-    seen = having(stopped(with_zero_replicas(on_nodes(STABLE))), a_pod(B, deleting=True, node="node-2"), lost_node)
-    (block,) = decide(seen).blocked
+    observed = having(stopped(with_zero_replicas(on_nodes(STABLE))), a_pod(B, deleting=True, node="node-2"), lost_node)
+    (block,) = decide(observed).blocked
     assert (block.action, block.reason) == (f"stop {B}", BlockReason.NODE)
     assert block.message == "its Pod can't end: node node-2 has not been ready since 2026-11-22 12:00:00 UTC"
 
 
 def test_the_when_deleted_policy_applies_while_a_pod_cannot_end() -> None:
-    seen = having(stopped(STABLE), a_pod(B, deleting=True))
-    plan = decide(with_spec(seen, storage={"whenDeleted": WhenDeleted.DELETE}, replicas=0))
+    observed = having(stopped(STABLE), a_pod(B, deleting=True))
+    plan = decide(with_spec(observed, storage={"whenDeleted": WhenDeleted.DELETE}, replicas=0))
     assert steps_of(plan) == {f"patch PersistentVolumeClaim {name}" for name in ALL}
 
 
@@ -142,10 +144,10 @@ def test_a_new_cluster_with_zero_replicas_creates_nothing() -> None:
 
 
 def test_the_same_members_start_again_after_hibernation() -> None:
-    seen = stopped(STABLE)
-    plan = decide(seen)
+    observed = stopped(STABLE)
+    plan = decide(observed)
     assert {name for name in steps_of(plan) if name.startswith("create Pod")} == {f"create Pod {name}" for name in ALL}
-    assert plan.record == seen.cluster.record
+    assert plan.record == observed.cluster.record
 
 
 def test_the_same_members_start_first_even_if_replicas_has_changed() -> None:

@@ -54,17 +54,17 @@ DOWN = on_nodes(not_responding(STABLE, C))
 BOOTSTRAP_ENABLED = initial_cluster(IDENTITY, MEMBERS[:3], a_spec().tls).encode()
 
 
-def loss_of(seen: Observation, member: str = C) -> Loss | None:
+def loss_of(observed: Observation, member: str = C) -> Loss | None:
     """Return why `member` is lost; None if it isn't."""
-    return loss(cluster_state(seen), member)
+    return loss(cluster_state(observed), member)
 
 
 def with_pod_problem(
-    seen: Observation, cause: Cause, message: str = "said so", *, running: bool = False
+    observed: Observation, cause: Cause, message: str = "said so", *, running: bool = False
 ) -> Observation:
-    """Return `seen` with this problem of C's Pod."""
+    """Return `observed` with this problem of C's Pod."""
     problem = Problem(cause, message)
-    return having(seen, replace(a_pod(C, running=running, problem=problem), node=seen.pods[C].node))
+    return having(observed, replace(a_pod(C, running=running, problem=problem), node=observed.pods[C].node))
 
 
 def lost_node(since: datetime | None, *, exists: bool = True) -> Node:
@@ -96,12 +96,12 @@ DATA_LOST: dict[str, tuple[Observation, str]] = {
 }
 
 
-@pytest.mark.parametrize(("seen", "words"), DATA_LOST.values(), ids=DATA_LOST)
-def test_a_member_without_its_data_is_lost_immediately(seen: Observation, words: str) -> None:
-    found = loss_of(seen)
+@pytest.mark.parametrize(("observed", "words"), DATA_LOST.values(), ids=DATA_LOST)
+def test_a_member_without_its_data_is_lost_immediately(observed: Observation, words: str) -> None:
+    found = loss_of(observed)
     assert found is not None
     assert (found.cause, found.message) == (RemovalCause.DATA_LOST, words)
-    assert found.due(seen.at)
+    assert found.due(observed.at)
 
 
 MAY_COME_BACK: dict[str, Observation] = {
@@ -133,9 +133,9 @@ MAY_COME_BACK: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", MAY_COME_BACK.values(), ids=MAY_COME_BACK)
-def test_a_member_that_may_come_back_is_never_lost(seen: Observation) -> None:
-    assert loss_of(replace(seen, at=NOW + timedelta(days=3))) is None
+@pytest.mark.parametrize("observed", MAY_COME_BACK.values(), ids=MAY_COME_BACK)
+def test_a_member_that_may_come_back_is_never_lost(observed: Observation) -> None:
+    assert loss_of(replace(observed, at=NOW + timedelta(days=3))) is None
 
 
 RESPONDING: dict[str, Observation] = {
@@ -145,11 +145,11 @@ RESPONDING: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", RESPONDING.values(), ids=RESPONDING)
-def test_a_member_that_responds_is_not_lost(seen: Observation) -> None:
-    assert loss_of(seen) is None
-    assert loss_of(not_responding(seen, C)) is not None
-    assert loss_of(not_serving_clients(seen, C)) is None
+@pytest.mark.parametrize("observed", RESPONDING.values(), ids=RESPONDING)
+def test_a_member_that_responds_is_not_lost(observed: Observation) -> None:
+    assert loss_of(observed) is None
+    assert loss_of(not_responding(observed, C)) is not None
+    assert loss_of(not_serving_clients(observed, C)) is None
 
 
 def test_a_reported_member_id_is_ignored_if_etcd_does_not_list_the_member() -> None:
@@ -177,8 +177,8 @@ def test_a_joining_member_that_etcd_does_not_list_has_no_data_to_lose() -> None:
 
 
 def test_a_joining_member_that_has_started_can_lose_its_data() -> None:
-    seen = listing(with_joining(STABLE, D), *(a_member(name) for name in (A, B, C)), a_member(D, learner=True))
-    assert loss_of(without(seen, Kind.CLAIM, D), D) is not None
+    observed = listing(with_joining(STABLE, D), *(a_member(name) for name in (A, B, C)), a_member(D, learner=True))
+    assert loss_of(without(observed, Kind.CLAIM, D), D) is not None
 
 
 REPLACE_AFTER = timedelta(minutes=5)
@@ -195,8 +195,8 @@ def test_a_member_on_a_lost_node_may_be_replaced_after_the_requested_time() -> N
 
 
 def test_replace_after_sets_how_long_a_node_may_be_lost() -> None:
-    seen = with_spec(on_nodes(DOWN, node_3=lost_node(NOW)), recovery={"replaceAfter": "1h30m"})
-    found = loss_of(seen)
+    observed = with_spec(on_nodes(DOWN, node_3=lost_node(NOW)), recovery={"replaceAfter": "1h30m"})
+    found = loss_of(observed)
     assert found is not None
     assert found.replaceable == NOW + timedelta(minutes=90)
 
@@ -211,8 +211,8 @@ def test_the_time_starts_again_with_each_outage_of_a_node() -> None:
 
 
 def test_a_member_is_not_lost_if_the_start_of_the_node_outage_is_unknown() -> None:
-    seen = having(DOWN, replace(lost_node(NOW), since=None))
-    assert loss_of(seen) is None
+    observed = having(DOWN, replace(lost_node(NOW), since=None))
+    assert loss_of(observed) is None
 
 
 def test_the_outage_of_a_deleted_node_starts_when_the_pod_becomes_unschedulable() -> None:
@@ -224,8 +224,8 @@ def test_the_outage_of_a_deleted_node_starts_when_the_pod_becomes_unschedulable(
 
 @pytest.mark.parametrize("pod", [True, False])
 def test_a_member_on_a_deleted_node_is_not_lost_before_its_pod_is_unschedulable(*, pod: bool) -> None:
-    seen = on_nodes(DOWN, node_3=lost_node(None, exists=False))
-    assert loss_of(seen if pod else without(seen, Kind.POD, C)) is None
+    observed = on_nodes(DOWN, node_3=lost_node(None, exists=False))
+    assert loss_of(observed if pod else without(observed, Kind.POD, C)) is None
 
 
 def unschedulable(since: datetime | None, node: Node) -> Observation:
@@ -262,7 +262,7 @@ def test_a_force_deleted_pod_does_not_delay_the_replacement_of_its_member() -> N
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         lambda: after_force_deletion(lost_node(None, exists=False)),
         lambda: after_force_deletion(a_node("node-3")),
@@ -272,13 +272,13 @@ def test_a_force_deleted_pod_does_not_delay_the_replacement_of_its_member() -> N
     ids=["deleted", "ready", "unknown", "nodes can't be read"],
 )
 def test_a_member_with_a_force_deleted_pod_is_lost_only_if_its_node_is_not_ready(
-    seen: Callable[[], Observation],
+    observed: Callable[[], Observation],
 ) -> None:
-    assert loss_of(replace(seen(), at=NOW + timedelta(days=3))) is None
+    assert loss_of(replace(observed(), at=NOW + timedelta(days=3))) is None
 
 
 @pytest.mark.parametrize(
-    ("seen", "back"),
+    ("observed", "back"),
     [
         (DOWN, True),
         (on_nodes(DOWN, node_3=lost_node(NOW)), False),
@@ -290,8 +290,8 @@ def test_a_member_with_a_force_deleted_pod_is_lost_only_if_its_node_is_not_ready
     ],
     ids=["ready", "not ready", "unknown", "nodes can't be read", "claim: ready", "claim: not ready", "no Pod or claim"],
 )
-def test_a_members_node_is_back_only_if_it_is_known_to_be_ready(seen: Observation, *, back: bool) -> None:
-    assert node_is_back(cluster_state(seen), C) is back
+def test_a_members_node_is_back_only_if_it_is_known_to_be_ready(observed: Observation, *, back: bool) -> None:
+    assert node_is_back(cluster_state(observed), C) is back
 
 
 def test_lost_data_is_reported_before_a_lost_node() -> None:
@@ -301,8 +301,8 @@ def test_lost_data_is_reported_before_a_lost_node() -> None:
 
 
 def test_a_joining_member_on_a_lost_node_is_lost() -> None:
-    seen = on_nodes(with_joining(STABLE, D), node_4=a_node("node-4", ready=False, since=NOW))
-    found = loss_of(with_record(seen, joining=(D,)), D)
+    observed = on_nodes(with_joining(STABLE, D), node_4=a_node("node-4", ready=False, since=NOW))
+    found = loss_of(with_record(observed, joining=(D,)), D)
     assert found is not None
     assert found.cause is RemovalCause.NODE_LOST
 

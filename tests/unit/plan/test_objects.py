@@ -63,15 +63,15 @@ def test_everything_that_members_need_is_created_at_once_and_before_their_pods()
     ],
 )
 def test_each_encrypted_port_has_its_own_ca(client: str, peer: str, created: set[str]) -> None:
-    seen = an_observation(Stage.NAMED, spec=a_spec(tls={"client": client, "peer": peer}))
-    assert {step.name for step in decide(seen).steps if isinstance(step, CreateCA)} == created
+    observed = an_observation(Stage.NAMED, spec=a_spec(tls={"client": client, "peer": peer}))
+    assert {step.name for step in decide(observed).steps if isinstance(step, CreateCA)} == created
 
 
 def test_common_names_of_cas_are_valid_for_the_longest_cluster_names() -> None:
-    seen = an_observation(Stage.NAMED)
-    meta = replace(seen.cluster.meta, name="o" * 52)
-    seen = replace(seen, cluster=replace(seen.cluster, meta=meta, namespace="n" * 63))
-    cas = [step for step in decide(seen).steps if isinstance(step, CreateCA)]
+    observed = an_observation(Stage.NAMED)
+    meta = replace(observed.cluster.meta, name="o" * 52)
+    observed = replace(observed, cluster=replace(observed.cluster, meta=meta, namespace="n" * 63))
+    cas = [step for step in decide(observed).steps if isinstance(step, CreateCA)]
     assert len(cas) == 2
     assert all(1 <= len(step.common_name) <= 64 for step in cas)
 
@@ -103,8 +103,8 @@ WRONG_SELECTORS = [
 
 @pytest.mark.parametrize("selector", WRONG_SELECTORS, ids=json.dumps)
 def test_a_changed_selector_of_the_budget_is_restored(selector: Json) -> None:
-    for seen in (an_observation(Stage.STABLE), not_responding(an_observation(Stage.STABLE))):
-        (patch,) = patches_of(having(seen, replace(RIGHT, selector=selector)), Kind.BUDGET)
+    for observed in (an_observation(Stage.STABLE), not_responding(an_observation(Stage.STABLE))):
+        (patch,) = patches_of(having(observed, replace(RIGHT, selector=selector)), Kind.BUDGET)
         assert apply_merge_patch({"selector": selector}, patch["spec"]) == {"selector": RIGHT.selector}
 
 
@@ -166,8 +166,8 @@ def test_additional_ports_are_kept_when_the_required_ones_are_restored() -> None
     assert patch["spec"]["ports"] == [port]
 
 
-def patches_of(seen: Observation, kind: Kind) -> list[Json]:
-    plan = apply_objects(cluster_state(seen))
+def patches_of(observed: Observation, kind: Kind) -> list[Json]:
+    plan = apply_objects(cluster_state(observed))
     steps = () if plan is None else plan.steps
     assert all(isinstance(step, Patch) for step in steps)
     return [step.patch for step in steps if isinstance(step, Patch) and step.kind is kind]
@@ -194,8 +194,8 @@ def test_a_deleted_claim_is_recreated_before_bootstrap(stage: Stage) -> None:
 @pytest.mark.parametrize("stage", [Stage.BOOTSTRAPPED, Stage.BOOTSTRAP_DISABLED, Stage.STABLE])
 @pytest.mark.parametrize("answered", [True, False])
 def test_a_started_members_claim_is_never_recreated_after_bootstrap(stage: Stage, *, answered: bool) -> None:
-    seen = without(an_observation(stage), Kind.CLAIM)
-    plan = decide(seen if answered else not_responding(seen))
+    observed = without(an_observation(stage), Kind.CLAIM)
+    plan = decide(observed if answered else not_responding(observed))
     assert not any("PersistentVolumeClaim" in word for word in steps_of(plan))
     assert BlockReason.DATA_LOST in block_reasons(plan)
 
@@ -222,8 +222,8 @@ def test_no_ca_is_created_for_running_members_when_all_secrets_are_gone() -> Non
 
 
 def test_pods_are_still_created_while_a_ca_is_missing() -> None:
-    seen = without(an_observation(Stage.STABLE), Kind.SECRET, PEER_CA)
-    assert f"create Pod {MEMBERS[1]}" in steps_of(decide(without(seen, Kind.POD, MEMBERS[1])))
+    observed = without(an_observation(Stage.STABLE), Kind.SECRET, PEER_CA)
+    assert f"create Pod {MEMBERS[1]}" in steps_of(decide(without(observed, Kind.POD, MEMBERS[1])))
 
 
 @pytest.mark.parametrize(
@@ -233,9 +233,9 @@ def test_pods_are_still_created_while_a_ca_is_missing() -> None:
 def test_the_owner_of_claims_follows_the_when_deleted_policy(
     policy: str, owner: str | None, references: list[str]
 ) -> None:
-    seen = with_spec(an_observation(Stage.STABLE), storage={"whenDeleted": policy})
-    seen = having(seen, *(a_claim(member, owner=owner) for member in MEMBERS[:3]))
-    patches = [step for step in decide(seen).steps if isinstance(step, Patch) and step.kind is Kind.CLAIM]
+    observed = with_spec(an_observation(Stage.STABLE), storage={"whenDeleted": policy})
+    observed = having(observed, *(a_claim(member, owner=owner) for member in MEMBERS[:3]))
+    patches = [step for step in decide(observed).steps if isinstance(step, Patch) and step.kind is Kind.CLAIM]
     assert {step.name for step in patches} == set(MEMBERS[:3])
     for step in patches:
         assert [found["uid"] for found in step.patch["metadata"]["ownerReferences"]] == references
@@ -243,18 +243,18 @@ def test_the_owner_of_claims_follows_the_when_deleted_policy(
 
 @pytest.mark.parametrize("policy", ["Delete", "Retain"])
 def test_a_claim_with_another_owner_is_not_changed(policy: str) -> None:
-    seen = an_observation(Stage.STABLE, spec=a_spec(storage={"whenDeleted": policy}))
-    seen = having(seen, a_claim(MEMBERS[0], owner="another-owner"))
-    assert steps_of(decide(seen)) == set()
+    observed = an_observation(Stage.STABLE, spec=a_spec(storage={"whenDeleted": policy}))
+    observed = having(observed, a_claim(MEMBERS[0], owner="another-owner"))
+    assert steps_of(decide(observed)) == set()
 
 
 def test_no_step_runs_before_members_are_recorded() -> None:
     assert steps_of(decide(with_record(an_observation(Stage.EMPTY), voters=()))) == set()
 
 
-def budget_of(seen: Observation) -> int | None:
+def budget_of(observed: Observation) -> int | None:
     """Return the `minAvailable` that the plan writes to the budget; None if it writes none."""
-    plan = apply_objects(cluster_state(seen))
+    plan = apply_objects(cluster_state(observed))
     patches = [step for step in (() if plan is None else plan.steps) if isinstance(step, Patch)]
     assert all(step.kind is Kind.BUDGET for step in patches)
     return next((step.patch["spec"]["minAvailable"] for step in patches), None)
@@ -284,11 +284,11 @@ NOT_PROMOTABLE: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", NOT_PROMOTABLE.values(), ids=NOT_PROMOTABLE)
-def test_the_budget_does_not_count_a_joining_member_that_cannot_be_promoted_yet(seen: Observation) -> None:
+@pytest.mark.parametrize("observed", NOT_PROMOTABLE.values(), ids=NOT_PROMOTABLE)
+def test_the_budget_does_not_count_a_joining_member_that_cannot_be_promoted_yet(observed: Observation) -> None:
     """Otherwise a member that is stuck would block the drain of nodes."""
-    assert budget_of(seen) is None
-    assert budget_of(having(seen, a_budget(3))) == 2
+    assert budget_of(observed) is None
+    assert budget_of(having(observed, a_budget(3))) == 2
 
 
 def test_the_budget_is_lowered_only_when_etcd_no_longer_lists_the_member() -> None:
@@ -311,15 +311,15 @@ def test_the_budget_does_not_change_while_etcd_is_unreachable(current: int) -> N
 
 
 def test_a_budget_that_is_recreated_while_etcd_is_unreachable_counts_recorded_members() -> None:
-    seen = without(not_responding(an_observation(Stage.STABLE, members=5)), Kind.BUDGET)
-    plan = apply_objects(cluster_state(seen))
+    observed = without(not_responding(an_observation(Stage.STABLE, members=5)), Kind.BUDGET)
+    plan = apply_objects(cluster_state(observed))
     assert plan is not None
     assert created_body(plan, "PodDisruptionBudget", "orders")["spec"]["minAvailable"] == 3
 
 
 def test_services_and_claims_of_all_joining_members_are_created_at_once() -> None:
-    seen = with_record(an_observation(Stage.STABLE), joining=MEMBERS[3:5])
-    plan = apply_objects(cluster_state(seen))
+    observed = with_record(an_observation(Stage.STABLE), joining=MEMBERS[3:5])
+    plan = apply_objects(cluster_state(observed))
     assert plan is not None
     assert steps_of(plan) == {
         f"create {kind} {member}" for kind in ("Service", "PersistentVolumeClaim") for member in MEMBERS[3:5]
@@ -327,8 +327,8 @@ def test_services_and_claims_of_all_joining_members_are_created_at_once() -> Non
 
 
 def test_a_joining_member_gets_no_claim_while_etcd_may_list_it_as_started() -> None:
-    seen = not_responding(with_record(an_observation(Stage.STABLE), joining=(MEMBERS[3],)))
-    plan = apply_objects(cluster_state(seen))
+    observed = not_responding(with_record(an_observation(Stage.STABLE), joining=(MEMBERS[3],)))
+    plan = apply_objects(cluster_state(observed))
     assert plan is not None
     assert steps_of(plan) == {f"create Service {MEMBERS[3]}"}
 
@@ -344,11 +344,11 @@ def test_a_removed_member_gets_no_objects() -> None:
 
 
 def test_a_volume_that_was_lost_before_its_member_ever_started_is_replaced() -> None:
-    seen = having(an_observation(Stage.STARTED), a_claim(MEMBERS[0], lost=True))
-    assert deletions(decide(seen)) == {f"delete Pod {MEMBERS[0]}"}
-    assert deletions(decide(without(seen, Kind.POD, MEMBERS[0]))) == {f"delete PersistentVolumeClaim {MEMBERS[0]}"}
+    observed = having(an_observation(Stage.STARTED), a_claim(MEMBERS[0], lost=True))
+    assert deletions(decide(observed)) == {f"delete Pod {MEMBERS[0]}"}
+    assert deletions(decide(without(observed, Kind.POD, MEMBERS[0]))) == {f"delete PersistentVolumeClaim {MEMBERS[0]}"}
 
 
 def test_a_started_members_claim_is_kept_although_its_volume_is_lost() -> None:
-    seen = having(an_observation(Stage.STABLE), a_claim(MEMBERS[0], lost=True))
-    assert deletions(decide(without(not_responding(seen, MEMBERS[0]), Kind.POD, MEMBERS[0]))) == set()
+    observed = having(an_observation(Stage.STABLE), a_claim(MEMBERS[0], lost=True))
+    assert deletions(decide(without(not_responding(observed, MEMBERS[0]), Kind.POD, MEMBERS[0]))) == set()

@@ -50,29 +50,29 @@ FIVE = an_observation(Stage.STABLE, members=5)
 APART = on_nodes(FIVE)
 
 
-def read(seen: Observation) -> Membership:
+def read(observed: Observation) -> Membership:
     """Return the membership, which must be known."""
-    found = read_membership(cluster_state(seen))
+    found = read_membership(cluster_state(observed))
     assert found is not None
     return found
 
 
-def first_removed(seen: Observation) -> str | None:
+def first_removed(observed: Observation) -> str | None:
     """Return the member that is removed first, if there is one."""
-    return removal_candidate(cluster_state(seen), read(seen))
+    return removal_candidate(cluster_state(observed), read(observed))
 
 
-def new_leader(seen: Observation) -> str | None:
+def new_leader(observed: Observation) -> str | None:
     """Return the voter to which leadership is transferred, if there is one."""
-    return leadership_target(cluster_state(seen), read(seen))
+    return leadership_target(cluster_state(observed), read(observed))
 
 
 def placed(*places: tuple[str, str]) -> Observation:
     """Return five members on these nodes in these zones, in the order of their names; the first one leads."""
-    seen = FIVE
+    observed = FIVE
     for name, (node, _) in zip(MEMBERS, places, strict=False):
-        seen = replace(seen, pods={**seen.pods, name: replace(seen.pods[name], node=node)})
-    return replace(seen, nodes={node: a_node(node, zone=zone) for node, zone in places})
+        observed = replace(observed, pods={**observed.pods, name: replace(observed.pods[name], node=node)})
+    return replace(observed, nodes={node: a_node(node, zone=zone) for node, zone in places})
 
 
 SPREAD: dict[str, tuple[Observation, str]] = {
@@ -89,9 +89,9 @@ SPREAD: dict[str, tuple[Observation, str]] = {
 }
 
 
-@pytest.mark.parametrize(("seen", "first"), SPREAD.values(), ids=SPREAD)
-def test_removals_keep_members_spread_over_zones_and_nodes(seen: Observation, first: str) -> None:
-    assert first_removed(seen) == first
+@pytest.mark.parametrize(("observed", "first"), SPREAD.values(), ids=SPREAD)
+def test_removals_keep_members_spread_over_zones_and_nodes(observed: Observation, first: str) -> None:
+    assert first_removed(observed) == first
 
 
 def test_an_unhealthy_member_is_removed_before_a_healthy_one() -> None:
@@ -115,8 +115,8 @@ def test_the_choice_does_not_depend_on_the_order_of_the_members() -> None:
 
 
 def test_only_a_voter_is_chosen_for_removal() -> None:
-    seen = listing(APART, *(a_member(name) for name in (A, C, D, E)))
-    assert first_removed(seen) == C
+    observed = listing(APART, *(a_member(name) for name in (A, C, D, E)))
+    assert first_removed(observed) == C
 
 
 def test_no_member_is_chosen_if_no_recorded_member_votes() -> None:
@@ -157,22 +157,22 @@ def test_with_one_of_three_members_down_only_that_one_can_be_removed() -> None:
 
 
 def test_leadership_goes_to_the_voter_with_the_highest_applied_index() -> None:
-    seen = reporting(reporting(APART, A, raft_applied_index=100), C, raft_applied_index=99)
+    observed = reporting(reporting(APART, A, raft_applied_index=100), C, raft_applied_index=99)
     for name in (B, D, E):
-        seen = reporting(seen, name, raft_applied_index=95)
-    assert new_leader(seen) == C
+        observed = reporting(observed, name, raft_applied_index=95)
+    assert new_leader(observed) == C
 
 
 @pytest.mark.parametrize(
     "make_unsuitable",
     [
-        lambda seen: not_responding(seen, B),
-        lambda seen: reporting(seen, B, raft_applied_index=80),
-        lambda seen: reporting(seen, B, is_learner=True),
-        lambda seen: with_record(seen, removing=Removal(B, RemovalCause.SCALE_DOWN, "one too many")),
-        lambda seen: replace(seen, nodes={**seen.nodes, "node-2": a_node("node-2", cordoned=True)}),
-        lambda seen: having(seen, a_pod(B, deleting=True)),
-        lambda seen: reporting(seen, B, member_id=0xB0B),
+        lambda observed: not_responding(observed, B),
+        lambda observed: reporting(observed, B, raft_applied_index=80),
+        lambda observed: reporting(observed, B, is_learner=True),
+        lambda observed: with_record(observed, removing=Removal(B, RemovalCause.SCALE_DOWN, "one too many")),
+        lambda observed: replace(observed, nodes={**observed.nodes, "node-2": a_node("node-2", cordoned=True)}),
+        lambda observed: having(observed, a_pod(B, deleting=True)),
+        lambda observed: reporting(observed, B, member_id=0xB0B),
     ],
     ids=[
         "doesn't respond",
@@ -185,13 +185,13 @@ def test_leadership_goes_to_the_voter_with_the_highest_applied_index() -> None:
     ],
 )
 def test_leadership_goes_to_another_voter_if_the_first_one_is_unsuitable(make_unsuitable: object) -> None:
-    seen = on_nodes(an_observation(Stage.STABLE))
+    observed = on_nodes(an_observation(Stage.STABLE))
     for name in (A, B):
-        seen = reporting(seen, name, raft_applied_index=100)
-    seen = reporting(seen, C, raft_applied_index=91)
-    assert new_leader(seen) == B
+        observed = reporting(observed, name, raft_applied_index=100)
+    observed = reporting(observed, C, raft_applied_index=91)
+    assert new_leader(observed) == B
     assert callable(make_unsuitable)
-    assert new_leader(make_unsuitable(seen)) == C
+    assert new_leader(make_unsuitable(observed)) == C
 
 
 def test_leadership_goes_to_a_cordoned_node_if_all_are_cordoned() -> None:
@@ -210,26 +210,28 @@ def test_leadership_does_not_go_to_a_voter_that_does_not_serve_clients_yet() -> 
 
 def test_a_member_with_an_outdated_volume_is_removed_before_others() -> None:
     change = {"storage": {"size": "16Gi", "resize": "Replace"}}
-    seen = replace(with_spec(FIVE, **change), classes={"standard": False})
-    assert first_removed(having(seen, *(a_claim(name, size="16Gi") for name in (A, B, C, E)))) == D
-    assert first_removed(not_responding(having(seen, *(a_claim(name, size="16Gi") for name in (A, B, C, E))), B)) == B
+    observed = replace(with_spec(FIVE, **change), classes={"standard": False})
+    assert first_removed(having(observed, *(a_claim(name, size="16Gi") for name in (A, B, C, E)))) == D
+    assert (
+        first_removed(not_responding(having(observed, *(a_claim(name, size="16Gi") for name in (A, B, C, E))), B)) == B
+    )
 
 
 def test_members_with_outdated_volumes_are_removed_leader_last_and_do_not_become_leader() -> None:
     change = {"storage": {"size": "16Gi", "resize": "Replace"}}
-    seen = replace(with_spec(FIVE, **change), classes={"standard": False})
-    some = having(seen, *(a_claim(name, size="16Gi") for name in (C, E)))
+    observed = replace(with_spec(FIVE, **change), classes={"standard": False})
+    some = having(observed, *(a_claim(name, size="16Gi") for name in (C, E)))
     assert first_removed(led_by(some, A)) == B
     assert first_removed(placed_with_leader(some, A)) == B
     assert new_leader(reporting(led_by(some, A), B, raft_applied_index=10)) in {C, E}
 
 
-def placed_with_leader(seen: Observation, leader: str) -> Observation:
-    """Return `seen` with `leader` in the zone that has the most members."""
+def placed_with_leader(observed: Observation, leader: str) -> Observation:
+    """Return `observed` with `leader` in the zone that has the most members."""
     zones = {A: "crowded", B: "lonely", C: "crowded", D: "other", E: "crowded"}
     nodes = {f"node-{name}": a_node(f"node-{name}", zone=zone) for name, zone in zones.items()}
-    pods = [replace(seen.pods[name], node=f"node-{name}") for name in zones]
-    return led_by(replace(having(seen, *pods), nodes=nodes), leader)
+    pods = [replace(observed.pods[name], node=f"node-{name}") for name in zones]
+    return led_by(replace(having(observed, *pods), nodes=nodes), leader)
 
 
 def test_leadership_is_not_transferred_to_the_leader_itself() -> None:
@@ -237,7 +239,7 @@ def test_leadership_is_not_transferred_to_the_leader_itself() -> None:
 
 
 @pytest.mark.parametrize(
-    ("seen", "cordoned"),
+    ("observed", "cordoned"),
     [
         (on_nodes(FIVE, node_1=a_node("node-1", cordoned=True)), True),
         (on_nodes(FIVE, node_2=a_node("node-2", cordoned=True)), False),
@@ -248,16 +250,16 @@ def test_leadership_is_not_transferred_to_the_leader_itself() -> None:
     ids=["its node", "another node", "nodes can't be read", "its node is unknown", "it has no Pod"],
 )
 def test_a_member_is_on_a_cordoned_node_only_if_its_own_node_is_known_to_be_cordoned(
-    seen: Observation, *, cordoned: bool
+    observed: Observation, *, cordoned: bool
 ) -> None:
-    assert on_cordoned_node(cluster_state(seen), A) is cordoned
+    assert on_cordoned_node(cluster_state(observed), A) is cordoned
 
 
 def test_a_member_whose_claim_is_being_deleted_is_removed_before_all_but_lost_ones() -> None:
-    seen = having(led_by(APART, C), a_claim(C, deleting=True))
-    assert first_removed(seen) == C
-    assert first_removed(not_responding(seen, D)) == C
-    assert first_removed(losing(seen, D)) == D
+    observed = having(led_by(APART, C), a_claim(C, deleting=True))
+    assert first_removed(observed) == C
+    assert first_removed(not_responding(observed, D)) == C
+    assert first_removed(losing(observed, D)) == D
 
 
 def test_members_that_are_removed_or_replaced_for_their_volume_are_leaving() -> None:

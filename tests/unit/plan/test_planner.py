@@ -40,9 +40,9 @@ def test_a_stable_cluster_needs_no_step_whatever_its_size_and_tls_settings(size:
 
 
 def test_a_cluster_whose_members_do_not_respond_is_not_changed() -> None:
-    seen = an_observation(Stage.STABLE)
-    plan = decide(not_responding(seen))
-    assert (plan.steps, plan.record) == ((), seen.cluster.record)
+    observed = an_observation(Stage.STABLE)
+    plan = decide(not_responding(observed))
+    assert (plan.steps, plan.record) == ((), observed.cluster.record)
 
 
 @pytest.mark.parametrize("stage", STAGES)
@@ -58,15 +58,15 @@ def test_entropy_affects_only_the_names_of_new_members(stage: Stage) -> None:
 
 @pytest.mark.parametrize("stage", STAGES)
 def test_a_plan_that_changes_the_record_has_no_steps(stage: Stage) -> None:
-    seen = an_observation(stage)
-    plan = decide(seen)
-    assert plan.record == seen.cluster.record or plan.steps == ()
+    observed = an_observation(stage)
+    plan = decide(observed)
+    assert plan.record == observed.cluster.record or plan.steps == ()
 
 
 @pytest.mark.parametrize("stage", STAGES)
 def test_a_printed_plan_contains_no_secrets(stage: Stage) -> None:
-    seen = an_observation(stage)
-    printed = repr(decide(seen)) + repr(seen)
+    observed = an_observation(stage)
+    printed = repr(decide(observed)) + repr(observed)
     assert "PRIVATE KEY" not in printed
     assert "CERTIFICATE-----" not in printed
 
@@ -81,8 +81,8 @@ def test_every_step_has_a_reason(stage: Stage) -> None:
 def test_after_bootstrap_no_pod_is_created_that_could_bootstrap_another_cluster(
     stage: Stage, *, answered: bool
 ) -> None:
-    seen = without(an_observation(stage), Kind.POD)
-    for step in decide(seen if answered else not_responding(seen)).steps:
+    observed = without(an_observation(stage), Kind.POD)
+    for step in decide(observed if answered else not_responding(observed)).steps:
         if isinstance(step, Create) and step.kind is Kind.POD:
             assert "--initial-cluster-state=new" not in step.body["spec"]["containers"][0]["args"]
 
@@ -124,12 +124,12 @@ def test_bootstrap_is_disabled_for_members_whatever_else_is_wrong(incomplete: Ob
 
 @pytest.mark.parametrize("stage", STAGES)
 def test_every_cluster_is_reconciled_again_within_five_seconds(stage: Stage) -> None:
-    for seen in (
+    for observed in (
         an_observation(stage),
         not_responding(an_observation(stage)),
         with_spec(an_observation(stage), paused=True),
     ):
-        assert 0 <= decide(seen).requeue_after <= 5
+        assert 0 <= decide(observed).requeue_after <= 5
 
 
 def test_a_blocked_cluster_is_not_reported_as_stable() -> None:

@@ -69,8 +69,8 @@ def state_of(pod: Json) -> str:
 
 
 def test_a_joining_member_never_bootstraps_a_cluster_even_if_the_cluster_id_is_missing_in_the_status() -> None:
-    seen = with_record(with_joining(an_observation(Stage.STABLE), D, ready=False), cluster_id=None)
-    plan = ensure_pods(cluster_state(not_responding(seen)))
+    observed = with_record(with_joining(an_observation(Stage.STABLE), D, ready=False), cluster_id=None)
+    plan = ensure_pods(cluster_state(not_responding(observed)))
     assert plan is not None
     assert state_of(created_body(plan, "Pod", D)) == "existing"
 
@@ -93,8 +93,8 @@ def test_no_initial_pod_is_created_before_the_services_of_all_members() -> None:
 
 
 def test_no_pod_is_created_on_a_claim_that_is_being_deleted() -> None:
-    seen = having(an_observation(Stage.SECRETS_CREATED), a_claim(ONE, deleting=True))
-    assert f"create Pod {ONE}" not in steps_of(decide(seen))
+    observed = having(an_observation(Stage.SECRETS_CREATED), a_claim(ONE, deleting=True))
+    assert f"create Pod {ONE}" not in steps_of(decide(observed))
 
 
 @pytest.mark.parametrize("stage", [Stage.STARTED, Stage.STABLE])
@@ -111,29 +111,29 @@ def test_no_pod_is_created_while_the_previous_one_is_terminating(stage: Stage, o
 def test_after_bootstrap_a_recreated_pod_never_starts_with_an_empty_data_directory(
     stage: Stage, *, answered: bool
 ) -> None:
-    seen = without(an_observation(stage), Kind.POD, ONE)
-    plan = decide(seen if answered else not_responding(seen))
+    observed = without(an_observation(stage), Kind.POD, ONE)
+    plan = decide(observed if answered else not_responding(observed))
     assert state_of(created_body(plan, "Pod", ONE)) == "never"
 
 
 def test_an_initial_member_that_never_started_joins_the_existing_cluster() -> None:
-    seen = listing(without(an_observation(Stage.BOOTSTRAP_DISABLED), Kind.POD, MEMBERS[2]), A, B, LATE)
-    seen = having(seen, with_data(seen.secrets[MEMBERS[2]], {"initial-cluster": MAY_BOOTSTRAP.encode()}))
-    assert state_of(created_body(decide(seen), "Pod", MEMBERS[2])) == "existing"
+    observed = listing(without(an_observation(Stage.BOOTSTRAP_DISABLED), Kind.POD, MEMBERS[2]), A, B, LATE)
+    observed = having(observed, with_data(observed.secrets[MEMBERS[2]], {"initial-cluster": MAY_BOOTSTRAP.encode()}))
+    assert state_of(created_body(decide(observed), "Pod", MEMBERS[2])) == "existing"
 
 
 def test_a_member_that_was_removed_from_etcd_never_starts_with_an_empty_data_directory() -> None:
-    seen = listing(without(an_observation(Stage.STABLE), Kind.POD, MEMBERS[2]), A, B)
-    plan = ensure_pods(cluster_state(seen))
+    observed = listing(without(an_observation(Stage.STABLE), Kind.POD, MEMBERS[2]), A, B)
+    plan = ensure_pods(cluster_state(observed))
     assert plan is not None
     assert state_of(created_body(plan, "Pod", MEMBERS[2])) == "never"
 
 
 def _never_started(initial_cluster_value: str) -> Observation:
     """Return a member that never started, whose Pod found no data, and whose Secret has this `initial-cluster`."""
-    seen = listing(an_observation(Stage.BOOTSTRAP_DISABLED), A, B, LATE)
-    secret = with_data(seen.secrets[MEMBERS[2]], {"initial-cluster": initial_cluster_value.encode()})
-    return having(seen, secret, a_pod(MEMBERS[2], running=False, problem=LOST))
+    observed = listing(an_observation(Stage.BOOTSTRAP_DISABLED), A, B, LATE)
+    secret = with_data(observed.secrets[MEMBERS[2]], {"initial-cluster": initial_cluster_value.encode()})
+    return having(observed, secret, a_pod(MEMBERS[2], running=False, problem=LOST))
 
 
 def test_a_pod_that_cannot_start_empty_is_replaced_if_its_member_never_started() -> None:
@@ -141,23 +141,23 @@ def test_a_pod_that_cannot_start_empty_is_replaced_if_its_member_never_started()
 
 
 def test_the_pod_of_a_member_with_disabled_bootstrap_is_not_replaced_repeatedly() -> None:
-    seen = _never_started(BOOTSTRAP_DISABLED)
-    assert deletions(decide(seen)) == set()
-    created = decide(without(seen, Kind.POD, MEMBERS[2]))
+    observed = _never_started(BOOTSTRAP_DISABLED)
+    assert deletions(decide(observed)) == set()
+    created = decide(without(observed, Kind.POD, MEMBERS[2]))
     assert state_of(created_body(created, "Pod", MEMBERS[2])) == "never"
 
 
 @pytest.mark.parametrize("answered", [True, False])
 def test_the_pod_of_a_member_that_lost_its_data_is_kept(*, answered: bool) -> None:
-    seen = having(an_observation(Stage.STABLE), a_pod(ONE, running=False, problem=LOST))
-    assert deletions(decide(seen if answered else not_responding(seen))) == set()
+    observed = having(an_observation(Stage.STABLE), a_pod(ONE, running=False, problem=LOST))
+    assert deletions(decide(observed if answered else not_responding(observed))) == set()
 
 
 @pytest.mark.parametrize("stage", [Stage.STARTED, Stage.BOOTSTRAPPED, Stage.STABLE])
 def test_a_finished_pod_is_replaced(stage: Stage) -> None:
-    seen = having(not_responding(an_observation(stage), ONE), a_pod(ONE, running=False, finished=True))
-    steps = [step for step in decide(seen).steps if isinstance(step, Delete)]
-    assert [(step.kind, step.target) for step in steps] == [(Kind.POD, seen.pods[ONE].meta)]
+    observed = having(not_responding(an_observation(stage), ONE), a_pod(ONE, running=False, finished=True))
+    steps = [step for step in decide(observed).steps if isinstance(step, Delete)]
+    assert [(step.kind, step.target) for step in steps] == [(Kind.POD, observed.pods[ONE].meta)]
 
 
 def test_a_finished_pod_is_kept_while_its_etcd_serves() -> None:
@@ -165,14 +165,14 @@ def test_a_finished_pod_is_kept_while_its_etcd_serves() -> None:
 
 
 def test_before_bootstrap_outdated_pods_are_replaced() -> None:
-    seen = with_spec(an_observation(Stage.STARTED), image={"repository": "example.com/other"})
-    assert deletions(decide(seen)) == {f"delete Pod {member}" for member in MEMBERS[:3]}
+    observed = with_spec(an_observation(Stage.STARTED), image={"repository": "example.com/other"})
+    assert deletions(decide(observed)) == {f"delete Pod {member}" for member in MEMBERS[:3]}
 
 
 def test_after_bootstrap_an_outdated_pod_that_does_not_run_is_replaced() -> None:
-    seen = with_spec(an_observation(Stage.STABLE), image={"repository": "example.com/other"})
+    observed = with_spec(an_observation(Stage.STABLE), image={"repository": "example.com/other"})
     stuck = a_pod(ONE, running=False, problem=Problem(Cause.IMAGE, "not found"))
-    assert deletions(decide(having(seen, stuck))) == {f"delete Pod {ONE}"}
+    assert deletions(decide(having(observed, stuck))) == {f"delete Pod {ONE}"}
 
 
 def test_members_are_added_to_the_service_only_after_their_bootstrap_is_disabled() -> None:
@@ -185,9 +185,9 @@ def test_members_are_added_to_the_service_only_after_the_cluster_id_is_recorded(
 
 
 def test_a_member_that_may_still_bootstrap_is_not_added_to_the_service() -> None:
-    seen = an_observation(Stage.BOOTSTRAP_DISABLED)
-    seen = having(seen, with_data(seen.secrets[ONE], {"initial-cluster": MAY_BOOTSTRAP.encode()}))
-    assert _added_to_service(seen) == {MEMBERS[1], MEMBERS[2]}
+    observed = an_observation(Stage.BOOTSTRAP_DISABLED)
+    observed = having(observed, with_data(observed.secrets[ONE], {"initial-cluster": MAY_BOOTSTRAP.encode()}))
+    assert _added_to_service(observed) == {MEMBERS[1], MEMBERS[2]}
 
 
 @pytest.mark.parametrize(
@@ -205,15 +205,15 @@ def test_no_member_is_added_to_the_service_while_etcd_is_unreachable() -> None:
 
 
 def test_a_terminating_pod_is_not_added_to_the_service() -> None:
-    seen = having(an_observation(Stage.BOOTSTRAP_DISABLED), a_pod(ONE, deleting=True))
-    assert _added_to_service(seen) == {MEMBERS[1], MEMBERS[2]}
+    observed = having(an_observation(Stage.BOOTSTRAP_DISABLED), a_pod(ONE, deleting=True))
+    assert _added_to_service(observed) == {MEMBERS[1], MEMBERS[2]}
 
 
 def test_a_member_that_is_being_removed_is_not_added_to_the_service() -> None:
-    seen = with_record(
+    observed = with_record(
         an_observation(Stage.BOOTSTRAP_DISABLED), removing=Removal(ONE, RemovalCause.SCALE_DOWN, "chosen")
     )
-    plan = enable_traffic(cluster_state(seen))
+    plan = enable_traffic(cluster_state(observed))
     assert plan is not None
     assert steps_of(plan) == {f"patch Pod {MEMBERS[1]}", f"patch Pod {MEMBERS[2]}"}
 
@@ -222,8 +222,8 @@ def test_a_recreated_pod_of_a_voter_is_added_to_the_service() -> None:
     assert _added_to_service(having(an_observation(Stage.STABLE), a_pod(ONE))) == {ONE}
 
 
-def _added_to_service(seen: Observation) -> set[str]:
-    plan = decide(seen)
+def _added_to_service(observed: Observation) -> set[str]:
+    plan = decide(observed)
     return {
         step.name
         for step in plan.steps
@@ -234,8 +234,8 @@ def _added_to_service(seen: Observation) -> set[str]:
 
 
 def test_the_plan_names_members_that_are_still_starting() -> None:
-    seen = having(an_observation(Stage.STARTED), a_pod(MEMBERS[1], running=False))
-    plan = decide(seen)
+    observed = having(an_observation(Stage.STARTED), a_pod(MEMBERS[1], running=False))
+    plan = decide(observed)
     assert plan.steps == ()
     assert plan.message == f"waiting for {MEMBERS[1]} to start"
     assert 0 < plan.requeue_after <= 1
@@ -247,15 +247,15 @@ def test_during_bootstrap_etcd_is_checked_again_within_half_a_second() -> None:
     assert 0 < plan.requeue_after < 0.5
 
 
-def leaving(seen: Observation, cause: RemovalCause) -> Observation:
-    """Return `seen` with C chosen for removal and without its Pod."""
-    seen = with_record(seen, removing=Removal(C, cause, "chosen"))
-    return without(not_responding(seen, C), Kind.POD, C)
+def leaving(observed: Observation, cause: RemovalCause) -> Observation:
+    """Return `observed` with C chosen for removal and without its Pod."""
+    observed = with_record(observed, removing=Removal(C, cause, "chosen"))
+    return without(not_responding(observed, C), Kind.POD, C)
 
 
-def pod_changes(seen: Observation) -> set[str]:
+def pod_changes(observed: Observation) -> set[str]:
     """Return which Pods are created or deleted."""
-    plan = ensure_pods(cluster_state(seen))
+    plan = ensure_pods(cluster_state(observed))
     return set() if plan is None else steps_of(plan)
 
 
@@ -275,11 +275,11 @@ BEING_REMOVED: dict[str, tuple[Observation, bool]] = {
 }
 
 
-@pytest.mark.parametrize(("seen", "stays_down"), BEING_REMOVED.values(), ids=BEING_REMOVED)
+@pytest.mark.parametrize(("observed", "stays_down"), BEING_REMOVED.values(), ids=BEING_REMOVED)
 def test_a_member_that_is_being_removed_gets_a_new_pod_only_if_it_may_be_needed(
-    seen: Observation, *, stays_down: bool
+    observed: Observation, *, stays_down: bool
 ) -> None:
-    assert pod_changes(seen) == (set() if stays_down else {f"create Pod {C}"})
+    assert pod_changes(observed) == (set() if stays_down else {f"create Pod {C}"})
 
 
 FORCE_DELETED = without_pod_of(not_responding(NODE_NOT_READY, C), C)
@@ -291,7 +291,7 @@ NEVER_STARTED = having(
 
 
 @pytest.mark.parametrize(
-    ("seen", "new"),
+    ("observed", "new"),
     [
         (FORCE_DELETED, False),
         (not_responding(FORCE_DELETED), False),
@@ -302,29 +302,29 @@ NEVER_STARTED = having(
     ids=["not ready", "not ready, and no quorum responds", "ready again", "deleted", "not ready, but C never started"],
 )
 def test_no_pod_is_created_while_the_last_process_may_still_write_to_the_volume(
-    seen: Observation, *, new: bool
+    observed: Observation, *, new: bool
 ) -> None:
-    assert pod_changes(seen) == ({f"create Pod {C}"} if new else set())
+    assert pod_changes(observed) == ({f"create Pod {C}"} if new else set())
 
 
 def test_other_members_get_their_missing_pods_while_one_is_being_removed() -> None:
-    seen = leaving(an_observation(Stage.STABLE), RemovalCause.SCALE_DOWN)
-    assert pod_changes(without(not_responding(seen, B_NAME), Kind.POD, B_NAME)) == {f"create Pod {B_NAME}"}
+    observed = leaving(an_observation(Stage.STABLE), RemovalCause.SCALE_DOWN)
+    assert pod_changes(without(not_responding(observed, B_NAME), Kind.POD, B_NAME)) == {f"create Pod {B_NAME}"}
 
 
 def test_the_finished_pod_of_a_member_that_is_being_removed_is_deleted() -> None:
-    seen = with_record(
+    observed = with_record(
         not_responding(an_observation(Stage.STABLE), C), removing=Removal(C, RemovalCause.DATA_LOST, "chosen")
     )
-    assert pod_changes(having(seen, a_pod(C, running=False, finished=True))) == {f"delete Pod {C}"}
+    assert pod_changes(having(observed, a_pod(C, running=False, finished=True))) == {f"delete Pod {C}"}
 
 
 JOINING = with_joining(an_observation(Stage.STABLE), D, ready=False)
 
 
 def test_the_pod_of_a_joining_member_waits_and_asks_only_healthy_members() -> None:
-    seen = not_responding(JOINING, C)
-    plan = ensure_pods(cluster_state(seen))
+    observed = not_responding(JOINING, C)
+    plan = ensure_pods(cluster_state(observed))
     assert plan is not None
     pod = created_body(plan, "Pod", D)
     assert state_of(pod) == "existing"
@@ -352,8 +352,8 @@ def test_a_joining_member_gets_no_pod_without_a_healthy_member_to_ask() -> None:
 
 
 def test_a_learner_that_has_started_never_restarts_with_an_empty_data_directory() -> None:
-    seen = without(with_learner(JOINING, D), Kind.POD, D)
-    plan = ensure_pods(cluster_state(seen))
+    observed = without(with_learner(JOINING, D), Kind.POD, D)
+    plan = ensure_pods(cluster_state(observed))
     assert plan is not None
     assert state_of(created_body(plan, "Pod", D)) == "never"
 
@@ -366,16 +366,16 @@ def test_a_learner_that_never_started_may_start_with_an_empty_data_directory() -
 
 @pytest.mark.parametrize("asks", [(MEMBERS[4], MEMBERS[5]), (C,)], ids=["they were removed", "it is down"])
 def test_a_joining_members_pod_is_replaced_if_no_member_that_it_asks_serves(asks: tuple[str, ...]) -> None:
-    seen = having(not_responding(JOINING, C), a_joining_pod(D, peers=asks))
-    plan = ensure_pods(cluster_state(seen))
+    observed = having(not_responding(JOINING, C), a_joining_pod(D, peers=asks))
+    plan = ensure_pods(cluster_state(observed))
     assert plan is not None
     assert [step.why for step in plan.steps] == [f"{D} only knows unhealthy members"]
     assert steps_of(plan) == {f"delete Pod {D}"}
 
 
 def test_a_joining_members_pod_is_kept_while_no_quorum_responds() -> None:
-    seen = having(not_responding(JOINING, ONE, C), a_joining_pod(D, peers=(C,)))
-    assert ensure_pods(cluster_state(seen)) is None
+    observed = having(not_responding(JOINING, ONE, C), a_joining_pod(D, peers=(C,)))
+    assert ensure_pods(cluster_state(observed)) is None
 
 
 @pytest.mark.parametrize("has_run", [True, False])
@@ -383,9 +383,9 @@ def test_a_joining_members_pod_is_kept_while_no_quorum_responds() -> None:
 def test_a_joining_members_pod_without_a_claim_is_replaced_unless_etcd_has_run(
     claim: Claim | None, *, has_run: bool
 ) -> None:
-    seen = having(JOINING, replace(a_joining_pod(D, peers=(ONE,)), etcd_has_run=has_run))
-    seen = without(seen, Kind.CLAIM, D) if claim is None else having(seen, claim)
-    assert pod_changes(seen) == (set() if has_run else {f"delete Pod {D}"})
+    observed = having(JOINING, replace(a_joining_pod(D, peers=(ONE,)), etcd_has_run=has_run))
+    observed = without(observed, Kind.CLAIM, D) if claim is None else having(observed, claim)
+    assert pod_changes(observed) == (set() if has_run else {f"delete Pod {D}"})
 
 
 def test_a_voter_keeps_its_pod_while_its_claim_is_being_deleted() -> None:
@@ -393,8 +393,8 @@ def test_a_voter_keeps_its_pod_while_its_claim_is_being_deleted() -> None:
 
 
 def test_a_joining_member_that_has_started_gets_its_pod_back_without_a_quorum() -> None:
-    seen = without(with_learner(JOINING, D), Kind.POD, D)
-    plan = ensure_pods(cluster_state(not_responding(seen)))
+    observed = without(with_learner(JOINING, D), Kind.POD, D)
+    plan = ensure_pods(cluster_state(not_responding(observed)))
     assert plan is not None
     assert state_of(created_body(plan, "Pod", D)) == "never"
 
@@ -418,32 +418,36 @@ KEPT: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", KEPT.values(), ids=KEPT)
-def test_a_joining_members_pod_is_not_replaced_without_need(seen: Observation) -> None:
-    assert pod_changes(seen) == set()
+@pytest.mark.parametrize("observed", KEPT.values(), ids=KEPT)
+def test_a_joining_members_pod_is_not_replaced_without_need(observed: Observation) -> None:
+    assert pod_changes(observed) == set()
 
 
 @pytest.mark.parametrize("entry", [a_member(D, learner=True), None], ids=["learner", "not in the list"])
 def test_a_joining_member_is_not_added_to_the_service_before_it_votes(entry: Member | None) -> None:
-    seen = with_joining(an_observation(Stage.STABLE), D)
-    seen = having(seen, a_pod(D), with_data(seen.secrets[D], {"initial-cluster": BOOTSTRAP_DISABLED.encode()}))
+    observed = with_joining(an_observation(Stage.STABLE), D)
+    observed = having(
+        observed, a_pod(D), with_data(observed.secrets[D], {"initial-cluster": BOOTSTRAP_DISABLED.encode()})
+    )
     listed = (A, B, a_member(C)) if entry is None else (A, B, a_member(C), entry)
-    assert enable_traffic(cluster_state(listing(seen, *listed))) is None
+    assert enable_traffic(cluster_state(listing(observed, *listed))) is None
 
 
 @pytest.mark.parametrize("started", [False, True])
 def test_the_claim_of_a_joining_member_is_marked_as_soon_as_it_has_started(started: bool) -> None:  # noqa: FBT001
-    seen = with_learner(with_joining(an_observation(Stage.STABLE), D), D)
+    observed = with_learner(with_joining(an_observation(Stage.STABLE), D), D)
     value = BOOTSTRAP_DISABLED if started else MAY_BOOTSTRAP
-    seen = having(seen, with_data(seen.secrets[D], {"initial-cluster": value.encode()}), unmarked(seen.claims[D]))
-    plan = apply_objects(cluster_state(seen))
+    observed = having(
+        observed, with_data(observed.secrets[D], {"initial-cluster": value.encode()}), unmarked(observed.claims[D])
+    )
+    plan = apply_objects(cluster_state(observed))
     assert (plan is not None and f"patch PersistentVolumeClaim {D}" in steps_of(plan)) is started
 
 
 def test_a_promoted_member_with_disabled_bootstrap_is_added_to_the_service() -> None:
-    seen = with_learner(with_joining(an_observation(Stage.STABLE), D), D)
-    seen = with_record(listing(seen, A, B, a_member(C), a_member(D)), voters=MEMBERS[:4], joining=())
-    plan = enable_traffic(cluster_state(seen))
+    observed = with_learner(with_joining(an_observation(Stage.STABLE), D), D)
+    observed = with_record(listing(observed, A, B, a_member(C), a_member(D)), voters=MEMBERS[:4], joining=())
+    plan = enable_traffic(cluster_state(observed))
     assert plan is not None
     assert steps_of(plan) == {f"patch Pod {D}"}
 
@@ -454,15 +458,18 @@ def unmarked(claim: Claim) -> Claim:
 
 
 def test_a_member_is_added_to_the_service_only_when_its_claim_is_marked() -> None:
-    seen = an_observation(Stage.BOOTSTRAP_DISABLED)
-    plan = decide(having(seen, unmarked(seen.claims[C])))
+    observed = an_observation(Stage.BOOTSTRAP_DISABLED)
+    plan = decide(having(observed, unmarked(observed.claims[C])))
     assert f"patch PersistentVolumeClaim {C}" in steps_of(plan)
     assert {f"patch Pod {ONE}", f"patch Pod {C}"} & steps_of(plan) == {f"patch Pod {ONE}"}
 
 
 def test_a_voter_that_does_not_serve_clients_yet_is_not_added_to_the_service() -> None:
-    seen = an_observation(Stage.BOOTSTRAP_DISABLED)
-    plan, not_serving = enable_traffic(cluster_state(seen)), enable_traffic(cluster_state(not_serving_clients(seen, C)))
+    observed = an_observation(Stage.BOOTSTRAP_DISABLED)
+    plan, not_serving = (
+        enable_traffic(cluster_state(observed)),
+        enable_traffic(cluster_state(not_serving_clients(observed, C))),
+    )
     assert plan is not None
     assert not_serving is not None
     assert steps_of(plan) - steps_of(not_serving) == {f"patch Pod {C}"}
@@ -481,11 +488,11 @@ def test_a_member_that_is_about_to_serve_is_checked_again_soon() -> None:
 
 @pytest.mark.parametrize("value", [None, "another"])
 def test_a_changed_member_label_is_restored_before_members_are_added_to_the_service(value: str | None) -> None:
-    seen = an_observation(Stage.BOOTSTRAP_DISABLED)
-    labels = {key: text for key, text in seen.pods[ONE].meta.labels.items() if key != MEMBER}
+    observed = an_observation(Stage.BOOTSTRAP_DISABLED)
+    labels = {key: text for key, text in observed.pods[ONE].meta.labels.items() if key != MEMBER}
     changed = labels if value is None else {**labels, MEMBER: value}
-    pod = replace(seen.pods[ONE], meta=replace(seen.pods[ONE].meta, labels=changed), member=value or ONE)
-    plan = enable_traffic(cluster_state(replace(seen, pods={**seen.pods, ONE: pod})))
+    pod = replace(observed.pods[ONE], meta=replace(observed.pods[ONE].meta, labels=changed), member=value or ONE)
+    plan = enable_traffic(cluster_state(replace(observed, pods={**observed.pods, ONE: pod})))
     assert plan is not None
     (step,) = plan.steps
     assert isinstance(step, Patch)
@@ -494,10 +501,10 @@ def test_a_changed_member_label_is_restored_before_members_are_added_to_the_serv
 
 
 def test_argo_cds_tracking_label_is_removed_from_claims() -> None:
-    seen = an_observation(Stage.STABLE)
-    claim = seen.claims[ONE]
+    observed = an_observation(Stage.STABLE)
+    claim = observed.claims[ONE]
     labelled = replace(claim, meta=replace(claim.meta, labels={**claim.meta.labels, INSTANCE: "orders"}))
-    plan = enable_traffic(cluster_state(having(seen, labelled)))
+    plan = enable_traffic(cluster_state(having(observed, labelled)))
     assert plan is not None
     (step,) = plan.steps
     assert isinstance(step, Patch)
@@ -511,8 +518,8 @@ def test_the_labels_of_a_terminating_pod_are_not_restored() -> None:
 
 
 def test_a_replacement_may_run_on_the_node_of_the_member_that_it_replaces() -> None:
-    seen = with_record(an_observation(Stage.STABLE), removing=Removal(C, RemovalCause.DATA_LOST, "chosen"))
-    plan = decide(with_joining(losing(seen, C), D, ready=False))
+    observed = with_record(an_observation(Stage.STABLE), removing=Removal(C, RemovalCause.DATA_LOST, "chosen"))
+    plan = decide(with_joining(losing(observed, C), D, ready=False))
     affinity = created_body(plan, "Pod", D)["spec"]["affinity"]["podAntiAffinity"]
     (preference,) = affinity["preferredDuringSchedulingIgnoredDuringExecution"]
     (condition,) = preference["podAffinityTerm"]["labelSelector"]["matchExpressions"]

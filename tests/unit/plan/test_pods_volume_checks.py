@@ -39,15 +39,15 @@ BOOTSTRAPPING = having(an_observation(Stage.STARTED), a_pod(C, running=False, pr
 CHECK_RECORDED = with_record(STUCK, volume_checks=(VolumeCheck(C, UID),))
 
 
-def recorded(seen: Observation) -> MembershipRecord:
+def recorded(observed: Observation) -> MembershipRecord:
     """Return the record after `request_volume_check`."""
-    plan = request_volume_check(cluster_state(seen))
-    return seen.cluster.record if plan is None else plan.record
+    plan = request_volume_check(cluster_state(observed))
+    return observed.cluster.record if plan is None else plan.record
 
 
-def next_pod_has_start_check(seen: Observation) -> bool:
+def next_pod_has_start_check(observed: Observation) -> bool:
     """Return whether the next Pod of C has a start check."""
-    plan = ensure_pods(cluster_state(seen))
+    plan = ensure_pods(cluster_state(observed))
     assert plan is not None
     checks = created_body(plan, "Pod", C)["spec"]["initContainers"]
     return START_CHECK_CONTAINER in {check["name"] for check in checks}
@@ -75,14 +75,14 @@ def test_a_member_without_a_problem_or_without_a_pod_needs_no_volume_check() -> 
 
 
 def test_before_bootstrap_a_volume_check_ends_when_etcd_runs() -> None:
-    seen = with_record(BOOTSTRAPPING, volume_checks=(VolumeCheck(C, UID),))
-    assert request_volume_check(cluster_state(seen)) is None
-    assert recorded(having(seen, a_pod(C))).volume_checks == ()
+    observed = with_record(BOOTSTRAPPING, volume_checks=(VolumeCheck(C, UID),))
+    assert request_volume_check(cluster_state(observed)) is None
+    assert recorded(having(observed, a_pod(C))).volume_checks == ()
 
 
 def test_the_volume_of_a_joining_member_is_checked_too() -> None:
-    seen = having(with_joining(STABLE, D), a_pod(D, running=False, problem=NEEDS_CHECK))
-    assert recorded(seen).volume_checks == (VolumeCheck(D, seen.pods[D].meta.uid),)
+    observed = having(with_joining(STABLE, D), a_pod(D, running=False, problem=NEEDS_CHECK))
+    assert recorded(observed).volume_checks == (VolumeCheck(D, observed.pods[D].meta.uid),)
 
 
 def test_a_volume_check_stays_recorded_until_the_member_serves() -> None:
@@ -135,11 +135,11 @@ def test_a_pod_has_a_start_check_only_if_a_volume_check_is_recorded(*, check_rec
 
 def test_before_bootstrap_a_pod_that_did_not_start_is_replaced_only_once() -> None:
     assert recorded(BOOTSTRAPPING).volume_checks == (VolumeCheck(C, UID),)
-    seen = with_record(BOOTSTRAPPING, volume_checks=(VolumeCheck(C, UID),))
-    plan = decide(seen)
+    observed = with_record(BOOTSTRAPPING, volume_checks=(VolumeCheck(C, UID),))
+    plan = decide(observed)
     assert steps_of(plan) == {f"delete Pod {C}"}
     another = a_pod(C, running=False, problem=NEEDS_CHECK)
     another = replace(another, meta=replace(another.meta, uid="another"), first_start=True, has_start_check=True)
-    plan = decide(having(seen, another))
+    plan = decide(having(observed, another))
     assert (plan.action, steps_of(plan)) == ("Bootstrap", set())
     assert [block.reason for block in plan.blocked] == [BlockReason.VOLUME_CHECK_PENDING]

@@ -31,32 +31,36 @@ from tests.unit.plan.decide import block_reasons, decide, steps_of
 
 @pytest.mark.parametrize("stage", list(Stage))
 def test_nothing_is_done_to_a_cluster_that_is_being_deleted(stage: Stage) -> None:
-    seen = an_observation(stage)
-    seen = replace(seen, cluster=replace(seen.cluster, meta=deleting(seen.cluster.meta)))
-    plan = decide(without(seen, Kind.POD))
-    assert (plan.action, plan.steps, plan.record) == ("Deleting", (), seen.cluster.record)
+    observed = an_observation(stage)
+    observed = replace(observed, cluster=replace(observed.cluster, meta=deleting(observed.cluster.meta)))
+    plan = decide(without(observed, Kind.POD))
+    assert (plan.action, plan.steps, plan.record) == ("Deleting", (), observed.cluster.record)
 
 
 @pytest.mark.parametrize("stage", list(Stage))
 def test_nothing_is_done_to_a_paused_cluster_and_the_status_says_so(stage: Stage) -> None:
-    seen = with_spec(an_observation(stage), paused=True)
-    plan = decide(without(seen, Kind.POD))
-    assert (plan.action, plan.steps, plan.record) == ("Paused", (), seen.cluster.record)
+    observed = with_spec(an_observation(stage), paused=True)
+    plan = decide(without(observed, Kind.POD))
+    assert (plan.action, plan.steps, plan.record) == ("Paused", (), observed.cluster.record)
     assert BlockReason.PAUSED in block_reasons(plan)
 
 
 @pytest.mark.parametrize("stage", [Stage.EMPTY, Stage.STARTED])
 def test_no_cluster_bootstraps_with_an_unsafe_version_unless_the_user_allows_it(stage: Stage) -> None:
-    seen = with_spec(an_observation(stage), version="3.6.8")
-    plan = decide(seen)
-    assert (plan.steps, plan.record, block_reasons(plan)) == ((), seen.cluster.record, [BlockReason.VERSION_REJECTED])
+    observed = with_spec(an_observation(stage), version="3.6.8")
+    plan = decide(observed)
+    assert (plan.steps, plan.record, block_reasons(plan)) == (
+        (),
+        observed.cluster.record,
+        [BlockReason.VERSION_REJECTED],
+    )
     assert "use 3.6.16" in plan.message
-    assert decide(with_spec(seen, version="3.6.8", allowUnsafeVersion=True)).record.target_version == "3.6.8"
+    assert decide(with_spec(observed, version="3.6.8", allowUnsafeVersion=True)).record.target_version == "3.6.8"
 
 
 def test_a_cluster_that_already_starts_with_an_unsafe_version_is_not_stopped() -> None:
-    seen = with_record(with_spec(an_observation(Stage.STARTED), version="3.6.8"), target_version="3.6.8")
-    assert BlockReason.VERSION_REJECTED not in block_reasons(decide(seen))
+    observed = with_record(with_spec(an_observation(Stage.STARTED), version="3.6.8"), target_version="3.6.8")
+    assert BlockReason.VERSION_REJECTED not in block_reasons(decide(observed))
 
 
 FIXED = [
@@ -110,10 +114,10 @@ def test_an_unowned_object_whose_name_is_not_needed_does_not_block(unowned: Unow
 @pytest.mark.parametrize("kind", [Kind.CLAIM, Kind.SECRET, Kind.POD])
 @pytest.mark.parametrize("stage", [Stage.STARTED, Stage.STABLE])
 def test_a_lost_record_is_never_replaced_while_objects_of_the_cluster_exist(stage: Stage, kind: Kind) -> None:
-    seen = an_observation(stage)
+    observed = an_observation(stage)
     for other in {Kind.CLAIM, Kind.SECRET, Kind.POD} - {kind}:
-        seen = without(seen, other)
-    plan = decide(with_record(seen, voters=(), cluster_id=None))
+        observed = without(observed, other)
+    plan = decide(with_record(observed, voters=(), cluster_id=None))
     assert plan.steps == ()
     assert plan.record.voters == ()
     assert BlockReason.STATUS_LOST in block_reasons(plan)
@@ -121,16 +125,18 @@ def test_a_lost_record_is_never_replaced_while_objects_of_the_cluster_exist(stag
 
 @pytest.mark.parametrize("proof", [Kind.SECRET, Kind.POD])
 def test_a_cluster_that_lost_its_id_is_not_bootstrapped_again(proof: Kind) -> None:
-    seen = not_responding(an_observation(Stage.STABLE))
+    observed = not_responding(an_observation(Stage.STABLE))
     other = {Kind.SECRET: Kind.POD, Kind.POD: Kind.SECRET}[proof]
-    plan = decide(with_record(without(seen, other), cluster_id=None))
+    plan = decide(with_record(without(observed, other), cluster_id=None))
     assert plan.steps == ()
     assert BlockReason.STATUS_LOST in block_reasons(plan)
 
 
 def test_nothing_is_deleted_if_the_status_was_restored_only_partly() -> None:
-    seen = with_record(not_responding(an_observation(Stage.STABLE)), voters=(*MEMBERS[:2], MEMBERS[5]), cluster_id=None)
-    assert decide(seen).steps == ()
+    observed = with_record(
+        not_responding(an_observation(Stage.STABLE)), voters=(*MEMBERS[:2], MEMBERS[5]), cluster_id=None
+    )
+    assert decide(observed).steps == ()
 
 
 CAUSES = [
@@ -177,8 +183,8 @@ def test_after_bootstrap_a_missing_claim_is_reported_as_lost_data() -> None:
 
 def test_a_missing_claim_of_a_member_that_never_started_is_not_lost_data() -> None:
     late = (listed(MEMBERS[0]), listed(MEMBERS[1]), listed(MEMBERS[2], started=False))
-    seen = without(listing(an_observation(Stage.BOOTSTRAPPED), *late), Kind.CLAIM, MEMBERS[2])
-    assert BlockReason.DATA_LOST not in block_reasons(decide(seen))
+    observed = without(listing(an_observation(Stage.BOOTSTRAPPED), *late), Kind.CLAIM, MEMBERS[2])
+    assert BlockReason.DATA_LOST not in block_reasons(decide(observed))
 
 
 def test_a_claim_that_is_being_deleted_is_reported_before_its_data_is_gone() -> None:
@@ -188,8 +194,8 @@ def test_a_claim_that_is_being_deleted_is_reported_before_its_data_is_gone() -> 
 
 
 def test_a_paused_cluster_still_reports_its_blockers() -> None:
-    seen = with_spec(without(an_observation(Stage.STABLE), Kind.CLAIM, MEMBERS[1]), paused=True)
-    assert set(block_reasons(decide(seen))) == {BlockReason.PAUSED, BlockReason.DATA_LOST}
+    observed = with_spec(without(an_observation(Stage.STABLE), Kind.CLAIM, MEMBERS[1]), paused=True)
+    assert set(block_reasons(decide(observed))) == {BlockReason.PAUSED, BlockReason.DATA_LOST}
 
 
 KEPT = UnownedObject("PersistentVolumeClaim", "orders-zzzzz", "an-earlier-uid", NOW)

@@ -48,16 +48,16 @@ TOO_MANY = "spec.replicas is 3, and there are 5 members"
 GONE = f"the claim of {C} is gone, and its data with it"
 
 
-def leaving(seen: Observation, member: str, cause: RemovalCause = RemovalCause.SCALE_DOWN) -> Observation:
-    """Return `seen` with `member` chosen for removal."""
-    replicas = seen.cluster.spec.replicas - (2 if cause is RemovalCause.SCALE_DOWN else 0)
-    return with_record(with_spec(seen, replicas=replicas), removing=Removal(member, cause, TOO_MANY))
+def leaving(observed: Observation, member: str, cause: RemovalCause = RemovalCause.SCALE_DOWN) -> Observation:
+    """Return `observed` with `member` chosen for removal."""
+    replicas = observed.cluster.spec.replicas - (2 if cause is RemovalCause.SCALE_DOWN else 0)
+    return with_record(with_spec(observed, replicas=replicas), removing=Removal(member, cause, TOO_MANY))
 
 
 def learning(*, replicas: int = 5, applied: int = 9, budget: int = 3) -> Observation:
     """Return three voters and a joining learner, with a disruption budget that already counts a fourth voter."""
-    seen = having(with_learner(with_joining(STABLE, D), D, applied=applied), a_budget(budget))
-    return with_spec(seen, replicas=replicas)
+    observed = having(with_learner(with_joining(STABLE, D), D, applied=applied), a_budget(budget))
+    return with_spec(observed, replicas=replicas)
 
 
 def test_members_that_are_as_specified_need_no_change() -> None:
@@ -65,18 +65,18 @@ def test_members_that_are_as_specified_need_no_change() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen", [not_responding(learning()), an_observation(Stage.HEALTHY)], ids=["no member list", "not bootstrapped"]
+    "observed", [not_responding(learning()), an_observation(Stage.HEALTHY)], ids=["no member list", "not bootstrapped"]
 )
-def test_members_are_not_changed_before_bootstrap_or_without_a_member_list(seen: Observation) -> None:
-    assert reconfigure(cluster_state(seen)) is None
+def test_members_are_not_changed_before_bootstrap_or_without_a_member_list(observed: Observation) -> None:
+    assert reconfigure(cluster_state(observed)) is None
 
 
 @pytest.mark.parametrize("learner", [True, False])
 def test_members_are_not_changed_while_etcd_lists_an_unmanaged_one(*, learner: bool) -> None:
     guest = replace(a_member("guest", learner=learner), peer_urls=("https://10.0.0.9:2380",))
-    for seen in (learning(), leaving(FIVE, E), with_joining(STABLE, D)):
-        entries = seen.etcd.members.members  # type: ignore[union-attr]
-        assert reconfigure(cluster_state(listing(seen, *entries, guest))) is None
+    for observed in (learning(), leaving(FIVE, E), with_joining(STABLE, D)):
+        entries = observed.etcd.members.members  # type: ignore[union-attr]
+        assert reconfigure(cluster_state(listing(observed, *entries, guest))) is None
 
 
 LEADER_CORDONED = on_nodes(STABLE, node_1=a_node("node-1", cordoned=True))
@@ -90,7 +90,7 @@ def test_leadership_moves_away_from_a_cordoned_node() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         led_by(LEADER_CORDONED, B),
         led_by(LEADER_CORDONED, F),
@@ -100,15 +100,15 @@ def test_leadership_moves_away_from_a_cordoned_node() -> None:
     ],
     ids=["another node is cordoned", "unknown leader", "all are cordoned", "all others are behind", "none is cordoned"],
 )
-def test_leadership_is_not_transferred_without_need_or_without_a_better_voter(seen: Observation) -> None:
-    assert reconfigure(cluster_state(seen)) is None
+def test_leadership_is_not_transferred_without_need_or_without_a_better_voter(observed: Observation) -> None:
+    assert reconfigure(cluster_state(observed)) is None
 
 
 @pytest.mark.parametrize(("minutes", "requeue_after"), [(2, REQUEUE_NODE_OUTAGE), (4, REQUEUE_NODE_OUTAGE)])
 def test_the_plan_says_when_a_member_on_a_lost_node_is_replaced(minutes: int, requeue_after: float) -> None:
     since = NOW - timedelta(minutes=minutes)
-    seen = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False, since=since))
-    plan = next_change(seen)
+    observed = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False, since=since))
+    plan = next_change(observed)
     assert (plan.action, plan.steps, plan.requeue_after) == ("WaitForNode", (), requeue_after)
     back = f"{since + timedelta(minutes=5):%H:%M:%S}"
     assert plan.message.startswith("node node-3 has not been ready since ")
@@ -117,8 +117,8 @@ def test_the_plan_says_when_a_member_on_a_lost_node_is_replaced(minutes: int, re
 
 def test_the_next_reconcile_comes_when_a_member_on_a_lost_node_can_be_replaced() -> None:
     since = NOW - timedelta(minutes=5) + timedelta(seconds=2)
-    seen = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False, since=since))
-    assert next_change(seen).requeue_after == 2
+    observed = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False, since=since))
+    assert next_change(observed).requeue_after == 2
 
 
 def test_the_operator_does_not_wait_for_a_member_that_can_be_replaced_now() -> None:
@@ -126,9 +126,9 @@ def test_the_operator_does_not_wait_for_a_member_that_can_be_replaced_now() -> N
 
 
 def test_only_the_observed_pod_is_deleted_and_not_a_later_one() -> None:
-    seen = leaving(FIVE, E)
+    observed = leaving(FIVE, E)
     other = replace(a_pod(E), meta=replace(a_pod(E).meta, uid="another"))
-    (step,) = next_change(having(seen, other)).steps
+    (step,) = next_change(having(observed, other)).steps
     assert isinstance(step, Delete)
     assert step.target.uid == "another"
     assert step.grace is None
@@ -141,15 +141,17 @@ def test_no_change_ever_leaves_fewer_healthy_voters_than_a_quorum(size: int, dat
     quiet = data.draw(st.sets(st.sampled_from(names), max_size=size - 1))
     chosen = data.draw(st.none() | st.sampled_from(names))
     cause = data.draw(st.sampled_from(list(RemovalCause)))
-    seen = an_observation(Stage.STABLE, members=size)
-    seen = not_responding(led_by(seen, data.draw(st.sampled_from(names))), *sorted(quiet)) if quiet else seen
+    observed = an_observation(Stage.STABLE, members=size)
+    observed = (
+        not_responding(led_by(observed, data.draw(st.sampled_from(names))), *sorted(quiet)) if quiet else observed
+    )
     if size < 7 and data.draw(st.booleans()):
-        seen = with_joining(seen, MEMBERS[6])
-        seen = with_learner(seen, MEMBERS[6]) if data.draw(st.booleans()) else seen
+        observed = with_joining(observed, MEMBERS[6])
+        observed = with_learner(observed, MEMBERS[6]) if data.draw(st.booleans()) else observed
     if chosen is not None:
-        seen = with_record(seen, removing=Removal(chosen, cause, "chosen"))
-    seen = with_spec(seen, replicas=data.draw(st.sampled_from([1, 3, 5, 7])))
-    plan = reconfigure(cluster_state(seen))
+        observed = with_record(observed, removing=Removal(chosen, cause, "chosen"))
+    observed = with_spec(observed, replicas=data.draw(st.sampled_from([1, 3, 5, 7])))
+    plan = reconfigure(cluster_state(observed))
     healthy = set(names) - quiet
     for step in () if plan is None else plan.steps:
         match step:

@@ -53,13 +53,13 @@ def test_a_member_that_is_ready_to_join_is_added_as_a_learner() -> None:
 
 
 def test_only_the_first_joining_member_that_is_ready_is_added() -> None:
-    seen = with_joining(with_joining(STABLE, D, ready=False), E, F)
-    assert steps_of(next_change(seen)) == {f"add {E}"}
+    observed = with_joining(with_joining(STABLE, D, ready=False), E, F)
+    assert steps_of(next_change(observed)) == {f"add {E}"}
 
 
 def test_no_member_is_added_while_there_is_a_learner() -> None:
-    seen = with_joining(with_spec(with_learner(with_joining(STABLE, D), D, applied=1), replicas=5), E)
-    assert "catch up" in wait_message(next_change(seen))
+    observed = with_joining(with_spec(with_learner(with_joining(STABLE, D), D, applied=1), replicas=5), E)
+    assert "catch up" in wait_message(next_change(observed))
 
 
 def test_the_operator_waits_for_joining_members_that_are_not_ready() -> None:
@@ -88,8 +88,8 @@ def test_a_joining_member_needs_only_one_healthy_member_to_ask() -> None:
 @pytest.mark.parametrize(("members", "down"), [(3, 1), (5, 2)])
 def test_no_member_is_added_while_too_few_voters_are_healthy(members: int, down: int) -> None:
     stable = an_observation(Stage.STABLE, members=members)
-    seen = with_joining(stable, F if members == 5 else D)
-    assert reconfigure(cluster_state(not_responding(seen, *MEMBERS[1 : 1 + down]))) is None
+    observed = with_joining(stable, F if members == 5 else D)
+    assert reconfigure(cluster_state(not_responding(observed, *MEMBERS[1 : 1 + down]))) is None
 
 
 def test_no_member_is_added_while_a_voter_is_being_drained() -> None:
@@ -97,7 +97,7 @@ def test_no_member_is_added_while_a_voter_is_being_drained() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         without(with_joining(STABLE, D), Kind.CLAIM, D),
         having(with_joining(STABLE, D), a_claim(D, deleting=True)),
@@ -107,8 +107,8 @@ def test_no_member_is_added_while_a_voter_is_being_drained() -> None:
     ],
     ids=["claim is gone", "claim is being deleted", "volume is gone", "node is not ready", "Pod is outdated"],
 )
-def test_a_member_that_is_no_longer_ready_to_join_is_not_added(seen: Observation) -> None:
-    assert wait_message(next_change(seen)) == f"waiting for {D} to be ready"
+def test_a_member_that_is_no_longer_ready_to_join_is_not_added(observed: Observation) -> None:
+    assert wait_message(next_change(observed)) == f"waiting for {D} to be ready"
 
 
 @pytest.mark.parametrize("nodes", [{}, Unknown("forbidden")], ids=["unknown node", "nodes can't be read"])
@@ -132,21 +132,24 @@ def test_a_single_member_is_enough_to_add_the_second() -> None:
 
 @pytest.mark.parametrize("others", [(), (A, B), (A, B, C, E)], ids=["none", "one too few", "one too many"])
 def test_no_member_is_added_before_its_secret_lists_the_other_members(others: tuple[str, ...]) -> None:
-    seen = with_joining(STABLE, D)
+    observed = with_joining(STABLE, D)
     value = initial_cluster(IDENTITY, (*others, D), a_spec().tls)
-    secret = with_data(seen.secrets[D], {"initial-cluster": value.encode()})
-    assert wait_message(next_change(having(seen, secret))) == f"waiting for the Secret of {D} to list the other members"
+    secret = with_data(observed.secrets[D], {"initial-cluster": value.encode()})
+    assert (
+        wait_message(next_change(having(observed, secret)))
+        == f"waiting for the Secret of {D} to list the other members"
+    )
 
 
 def test_no_member_is_added_without_a_secret() -> None:
-    seen = without(with_joining(STABLE, D), Kind.SECRET, D)
-    assert wait_message(next_change(seen)) == f"waiting for the Secret of {D} to list the other members"
+    observed = without(with_joining(STABLE, D), Kind.SECRET, D)
+    assert wait_message(next_change(observed)) == f"waiting for the Secret of {D} to list the other members"
 
 
 def test_the_secret_of_the_next_joining_member_is_updated_before_it_is_added() -> None:
-    seen = with_joining(STABLE, D, E)
-    seen = listing(having(seen, a_pod(D)), *LISTED, a_member(D))
-    seen = with_record(with_spec(seen, replicas=5), voters=(A, B, C, D), joining=(E,))
-    plan = decide(seen)
+    observed = with_joining(STABLE, D, E)
+    observed = listing(having(observed, a_pod(D)), *LISTED, a_member(D))
+    observed = with_record(with_spec(observed, replicas=5), voters=(A, B, C, D), joining=(E,))
+    plan = decide(observed)
     assert f"write credentials {E}" in steps_of(plan)
     assert f"add {E}" not in steps_of(plan)

@@ -46,8 +46,8 @@ A, B, C, D, E, F = MEMBERS[:6]
 
 def learning(*, applied: int = 9, budget: int = 3) -> Observation:
     """Return three voters and a joining learner, with a disruption budget that already counts a fourth voter."""
-    seen = having(with_learner(with_joining(STABLE, D), D, applied=applied), a_budget(budget))
-    return with_spec(seen, replicas=5)
+    observed = having(with_learner(with_joining(STABLE, D), D, applied=applied), a_budget(budget))
+    return with_spec(observed, replicas=5)
 
 
 def test_a_learner_that_is_not_needed_is_removed_at_once() -> None:
@@ -68,7 +68,7 @@ def test_a_learner_that_has_caught_up_is_promoted() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         learning(applied=8),
         with_learner(learning(), D, started=False),
@@ -94,13 +94,13 @@ def test_a_learner_that_has_caught_up_is_promoted() -> None:
         "its Secret is gone",
     ],
 )
-def test_a_learner_is_not_promoted_too_early(seen: Observation) -> None:
-    assert wait_message(next_change(seen)) == f"waiting for learner {D} to catch up with the leader"
+def test_a_learner_is_not_promoted_too_early(observed: Observation) -> None:
+    assert wait_message(next_change(observed)) == f"waiting for learner {D} to catch up with the leader"
 
 
 def test_a_learner_with_nine_tenths_of_the_leaders_log_is_promoted() -> None:
-    seen = reporting(learning(applied=900), A, raft_applied_index=1000)
-    assert steps_of(next_change(seen)) == {f"promote {D}"}
+    observed = reporting(learning(applied=900), A, raft_applied_index=1000)
+    assert steps_of(next_change(observed)) == {f"promote {D}"}
 
 
 @pytest.mark.parametrize("budget", [0, 1, 2])
@@ -117,38 +117,39 @@ def test_a_disruption_budget_above_the_next_quorum_does_not_prevent_a_promotion(
 
 
 def test_a_promotion_comes_before_every_other_change() -> None:
-    seen = losing(with_joining(learning(), E), C)
-    seen = with_record(seen, removing=Removal(C, RemovalCause.DATA_LOST, "its claim is gone"))
-    assert steps_of(next_change(seen)) == {f"promote {D}"}
+    observed = losing(with_joining(learning(), E), C)
+    observed = with_record(observed, removing=Removal(C, RemovalCause.DATA_LOST, "its claim is gone"))
+    assert steps_of(next_change(observed)) == {f"promote {D}"}
 
 
 def test_a_learner_is_promotable_before_the_disruption_budget_counts_it() -> None:
-    seen = learning(budget=2)
-    listed = read_membership(cluster_state(seen))
+    observed = learning(budget=2)
+    listed = read_membership(cluster_state(observed))
     assert listed is not None
-    assert promotable(cluster_state(seen), listed) == D
+    assert promotable(cluster_state(observed), listed) == D
 
 
 def test_a_learner_that_is_not_needed_is_not_promotable() -> None:
-    seen = with_record(learning(), joining=())
-    listed = read_membership(cluster_state(seen))
+    observed = with_record(learning(), joining=())
+    listed = read_membership(cluster_state(observed))
     assert listed is not None
-    assert promotable(cluster_state(seen), listed) is None
+    assert promotable(cluster_state(observed), listed) is None
 
 
 def test_a_promotable_learner_does_not_wait_for_another_learner() -> None:
-    seen = with_learner(with_joining(learning(), E), E, started=False)
-    entries = seen.etcd.members.members  # type: ignore[union-attr]
-    assert steps_of(next_change(listing(seen, *reversed(entries)))) == {f"promote {D}"}
+    observed = with_learner(with_joining(learning(), E), E, started=False)
+    entries = observed.etcd.members.members  # type: ignore[union-attr]
+    assert steps_of(next_change(listing(observed, *reversed(entries)))) == {f"promote {D}"}
 
 
 def test_a_learner_without_a_working_pod_is_checked_less_often() -> None:
-    seen = learning(applied=1)
-    assert next_change(seen).requeue_after == REQUEUE_SOON
+    observed = learning(applied=1)
+    assert next_change(observed).requeue_after == REQUEUE_SOON
     assert (
-        next_change(having(seen, a_pod(D, problem=Problem(Cause.CRASHING, "OOMKilled")))).requeue_after > REQUEUE_SOON
+        next_change(having(observed, a_pod(D, problem=Problem(Cause.CRASHING, "OOMKilled")))).requeue_after
+        > REQUEUE_SOON
     )
-    assert next_change(without(seen, Kind.POD, D)).requeue_after > REQUEUE_SOON
+    assert next_change(without(observed, Kind.POD, D)).requeue_after > REQUEUE_SOON
 
 
 def test_a_learner_is_promoted_before_it_serves_clients() -> None:
@@ -156,7 +157,7 @@ def test_a_learner_is_promoted_before_it_serves_clients() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         not_responding(learning(), D),
         having(not_serving_clients(learning(), D), a_pod(D, deleting=True)),
@@ -172,13 +173,13 @@ def test_a_learner_is_promoted_before_it_serves_clients() -> None:
         "it has no Pod",
     ],
 )
-def test_a_learner_that_serves_no_clients_yet_is_not_promoted_too_early(seen: Observation) -> None:
-    assert wait_message(next_change(seen)).startswith("waiting for learner")
+def test_a_learner_that_serves_no_clients_yet_is_not_promoted_too_early(observed: Observation) -> None:
+    assert wait_message(next_change(observed)).startswith("waiting for learner")
 
 
 def test_a_voter_that_serves_no_clients_yet_does_not_delay_the_next_member() -> None:
-    seen = with_record(
+    observed = with_record(
         not_serving_clients(listing(FIVE, *(a_member(name) for name in MEMBERS[:4])), D), voters=MEMBERS[:4]
     )
-    seen = having(with_joining(seen, E), a_joining_pod(E, peers=(A, B)))
-    assert steps_of(next_change(with_spec(seen, replicas=5))) == {f"add {E}"}
+    observed = having(with_joining(observed, E), a_joining_pod(E, peers=(A, B)))
+    assert steps_of(next_change(with_spec(observed, replicas=5))) == {f"add {E}"}

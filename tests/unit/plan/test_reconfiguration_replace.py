@@ -42,12 +42,14 @@ A, B, C, D, E, F = MEMBERS[:6]
 GONE = f"the claim of {C} is gone, and its data with it"
 
 
-def _unschedulable(seen: Observation, where: str) -> Observation:
-    """Return `seen` with a joining member D whose Pod can't be scheduled, or whose claim gets no volume."""
-    seen = with_joining(seen, D, ready=False)
+def _unschedulable(observed: Observation, where: str) -> Observation:
+    """Return `observed` with a joining member D whose Pod can't be scheduled, or whose claim gets no volume."""
+    observed = with_joining(observed, D, ready=False)
     if where == "Pod":
-        return having(seen, a_pod(D, running=False, problem=Problem(Cause.UNSCHEDULABLE, "0/3 nodes are available")))
-    return having(seen, a_claim(D, problem=Problem(Cause.STORAGE, "no space left")))
+        return having(
+            observed, a_pod(D, running=False, problem=Problem(Cause.UNSCHEDULABLE, "0/3 nodes are available"))
+        )
+    return having(observed, a_claim(D, problem=Problem(Cause.STORAGE, "no space left")))
 
 
 LOST = with_record(losing(STABLE, C), removing=Removal(C, RemovalCause.DATA_LOST, GONE))
@@ -60,8 +62,8 @@ def test_a_lost_member_is_removed_when_its_replacement_is_ready() -> None:
 
 
 def test_a_lost_member_is_removed_when_one_of_several_joining_members_is_ready() -> None:
-    seen = with_joining(with_joining(LOST, D, ready=False), E)
-    assert steps_of(next_change(seen)) == {f"remove {C}"}
+    observed = with_joining(with_joining(LOST, D, ready=False), E)
+    assert steps_of(next_change(observed)) == {f"remove {C}"}
 
 
 def test_a_lost_member_that_needs_no_replacement_is_removed_at_once() -> None:
@@ -77,26 +79,26 @@ NOT_READY: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", NOT_READY.values(), ids=NOT_READY)
-def test_a_lost_member_is_kept_until_its_replacement_is_ready(seen: Observation) -> None:
-    plan = next_change(seen)
+@pytest.mark.parametrize("observed", NOT_READY.values(), ids=NOT_READY)
+def test_a_lost_member_is_kept_until_its_replacement_is_ready(observed: Observation) -> None:
+    plan = next_change(observed)
     assert wait_message(plan) == f"waiting for {D} to be ready to replace {C}: {GONE}"
 
 
 def test_a_member_that_responds_again_is_not_replaced() -> None:
-    seen = with_record(STABLE, removing=Removal(C, RemovalCause.DATA_LOST, GONE))
-    assert reconfigure(cluster_state(with_joining(seen, D))) is None
+    observed = with_record(STABLE, removing=Removal(C, RemovalCause.DATA_LOST, GONE))
+    assert reconfigure(cluster_state(with_joining(observed, D))) is None
 
 
 def test_a_lost_member_is_not_removed_without_a_quorum_of_healthy_voters() -> None:
-    seen = with_joining(with_record(losing(STABLE, C), removing=LOST.cluster.record.removing), D)
-    assert reconfigure(cluster_state(not_responding(seen, B))) is None
+    observed = with_joining(with_record(losing(STABLE, C), removing=LOST.cluster.record.removing), D)
+    assert reconfigure(cluster_state(not_responding(observed, B))) is None
 
 
 @pytest.mark.parametrize("where", ["Pod", "claim"])
 def test_a_lost_members_pod_is_deleted_if_its_replacement_cannot_be_scheduled(where: str) -> None:
-    seen = having(_unschedulable(_lost_with_pod(), where), a_claim(C))
-    plan = next_change(seen)
+    observed = having(_unschedulable(_lost_with_pod(), where), a_claim(C))
+    plan = next_change(observed)
     assert steps_of(plan) == {f"delete Pod {C}"}
     assert plan.message == f"{D} can't be scheduled while the Pod of {C} exists: {GONE}"
 
@@ -107,15 +109,15 @@ def test_a_lost_member_without_a_pod_is_removed_if_its_replacement_cannot_be_sch
 
 
 def test_a_lost_member_is_kept_while_its_pod_is_terminating() -> None:
-    seen = having(_unschedulable(_lost_with_pod(), "Pod"), a_pod(C, deleting=True))
-    assert wait_message(next_change(seen)).startswith(f"waiting for {D} to be ready")
+    observed = having(_unschedulable(_lost_with_pod(), "Pod"), a_pod(C, deleting=True))
+    assert wait_message(next_change(observed)).startswith(f"waiting for {D} to be ready")
 
 
 @pytest.mark.parametrize("cause", [Cause.IMAGE, Cause.CRASHING, Cause.CONTAINER_CONFIG, Cause.NODE])
 def test_a_lost_members_pod_is_kept_if_its_replacement_has_another_problem(cause: Cause) -> None:
     stuck = a_pod(D, running=False, problem=Problem(cause, "said so"))
-    seen = having(with_joining(_lost_with_pod(), D, ready=False), stuck)
-    assert wait_message(next_change(seen)).startswith(f"waiting for {D}")
+    observed = having(with_joining(_lost_with_pod(), D, ready=False), stuck)
+    assert wait_message(next_change(observed)).startswith(f"waiting for {D}")
 
 
 @pytest.mark.parametrize(
@@ -132,27 +134,27 @@ def test_a_lost_members_pod_is_deleted_if_kubernetes_rejects_its_replacement(
 ) -> None:
     blocked = {"action": "Create", "reason": "RejectedByKubernetes", "message": "exceeded quota", **missing}
     status = {"plan": {"blocked": [blocked]}}
-    seen = with_status(with_joining(_lost_with_pod(), D, ready=False), status)
-    assert steps_of(next_change(seen)) == ({f"delete Pod {C}"} if deleted else set())
+    observed = with_status(with_joining(_lost_with_pod(), D, ready=False), status)
+    assert steps_of(next_change(observed)) == ({f"delete Pod {C}"} if deleted else set())
 
 
 def test_a_lost_members_pod_is_kept_while_another_replacement_may_become_ready() -> None:
-    seen = with_joining(_unschedulable(_lost_with_pod(), "Pod"), E, ready=False)
-    assert wait_message(next_change(seen)) == f"waiting for {D}, {E} to be ready to replace {C}: {GONE}"
+    observed = with_joining(_unschedulable(_lost_with_pod(), "Pod"), E, ready=False)
+    assert wait_message(next_change(observed)) == f"waiting for {D}, {E} to be ready to replace {C}: {GONE}"
 
 
 def test_a_member_on_a_lost_node_is_kept_if_its_replacement_cannot_be_scheduled() -> None:
-    seen = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False))
-    seen = with_record(seen, removing=Removal(C, RemovalCause.NODE_LOST, "node node-3 is not ready"))
+    observed = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False))
+    observed = with_record(observed, removing=Removal(C, RemovalCause.NODE_LOST, "node node-3 is not ready"))
     for pod in (True, False):
-        stuck = _unschedulable(seen if pod else without(seen, Kind.POD, C), "Pod")
+        stuck = _unschedulable(observed if pod else without(observed, Kind.POD, C), "Pod")
         assert wait_message(next_change(stuck)).startswith(f"waiting for {D}")
 
 
 def test_a_member_on_a_lost_node_is_removed_when_its_replacement_is_ready() -> None:
-    seen = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False))
-    seen = with_record(seen, removing=Removal(C, RemovalCause.NODE_LOST, "node node-3 is not ready"))
-    assert steps_of(next_change(with_joining(seen, D))) == {f"remove {C}"}
+    observed = on_nodes(not_responding(STABLE, C), node_3=a_node("node-3", ready=False))
+    observed = with_record(observed, removing=Removal(C, RemovalCause.NODE_LOST, "node node-3 is not ready"))
+    assert steps_of(next_change(with_joining(observed, D))) == {f"remove {C}"}
 
 
 def _lost_with_pod() -> Observation:

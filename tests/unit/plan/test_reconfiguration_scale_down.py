@@ -42,15 +42,15 @@ A, B, C, D, E, F = MEMBERS[:6]
 TOO_MANY = "spec.replicas is 3, and there are 5 members"
 
 
-def leaving(seen: Observation, member: str, cause: RemovalCause = RemovalCause.SCALE_DOWN) -> Observation:
-    """Return `seen` with `member` chosen for removal."""
-    replicas = seen.cluster.spec.replicas - (2 if cause is RemovalCause.SCALE_DOWN else 0)
-    return with_record(with_spec(seen, replicas=replicas), removing=Removal(member, cause, TOO_MANY))
+def leaving(observed: Observation, member: str, cause: RemovalCause = RemovalCause.SCALE_DOWN) -> Observation:
+    """Return `observed` with `member` chosen for removal."""
+    replicas = observed.cluster.spec.replicas - (2 if cause is RemovalCause.SCALE_DOWN else 0)
+    return with_record(with_spec(observed, replicas=replicas), removing=Removal(member, cause, TOO_MANY))
 
 
-def without_traffic(seen: Observation, *members: str, ago: timedelta = TRAFFIC_STOP_DELAY) -> Observation:
-    """Return `seen` after the Service stopped sending clients to `members`, `ago` before."""
-    return having(seen, *(replace(a_pod(member), traffic_stopped_at=seen.at - ago) for member in members))
+def without_traffic(observed: Observation, *members: str, ago: timedelta = TRAFFIC_STOP_DELAY) -> Observation:
+    """Return `observed` after the Service stopped sending clients to `members`, `ago` before."""
+    return having(observed, *(replace(a_pod(member), traffic_stopped_at=observed.at - ago) for member in members))
 
 
 TRAFFIC_STOPPED = without_traffic(FIVE, E)
@@ -72,13 +72,13 @@ def test_a_member_is_not_stopped_before_proxies_have_stopped_its_traffic() -> No
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [TRAFFIC_STOPPED, without_traffic(FIVE, E, ago=timedelta(hours=-1)), having(FIVE, a_pod(E))],
     ids=["after the delay", "by a clock that was ahead", "by a user"],
 )
-def test_a_member_is_stopped_once_its_traffic_has_stopped(seen: Observation) -> None:
-    plan = next_change(leaving(seen, E))
-    assert plan.steps == (Delete(Kind.POD, seen.pods[E].meta, f"removing {E}: {TOO_MANY}"),)
+def test_a_member_is_stopped_once_its_traffic_has_stopped(observed: Observation) -> None:
+    plan = next_change(leaving(observed, E))
+    assert plan.steps == (Delete(Kind.POD, observed.pods[E].meta, f"removing {E}: {TOO_MANY}"),)
     assert (plan.action, plan.requeue_after) == ("ScaleDown", REQUEUE_SOON)
 
 
@@ -92,42 +92,44 @@ def test_a_member_is_removed_from_etcd_once_it_has_stopped() -> None:
 
 
 def test_the_leader_transfers_leadership_before_it_is_stopped() -> None:
-    seen = reporting(led_by(leaving(FIVE, E), E), B, raft_applied_index=10)
-    plan = next_change(seen)
+    observed = reporting(led_by(leaving(FIVE, E), E), B, raft_applied_index=10)
+    plan = next_change(observed)
     assert plan.steps == (MoveLeader(B, a_member(B).id, f"{E} is being removed: {B} takes over leadership from {E}"),)
 
 
 def test_the_leader_is_not_stopped_while_no_other_voter_can_take_over() -> None:
-    seen = led_by(leaving(FIVE, E), E)
+    observed = led_by(leaving(FIVE, E), E)
     for name in (A, B, C, D):
-        seen = reporting(seen, name, raft_applied_index=1)
-    assert wait_message(next_change(seen)) == f"{E} leads, and no other voter can take over"
+        observed = reporting(observed, name, raft_applied_index=1)
+    assert wait_message(next_change(observed)) == f"{E} leads, and no other voter can take over"
 
 
 def test_one_of_two_members_is_removed_from_etcd_before_it_stops() -> None:
     two = with_spec(an_observation(Stage.STABLE, members=2), replicas=1)
-    seen = with_record(two, removing=Removal(B, RemovalCause.SCALE_DOWN, TOO_MANY))
-    assert steps_of(next_change(seen)) == {f"patch Pod {B}"}
-    assert steps_of(next_change(without_traffic(seen, B, ago=LONG_TRAFFIC_STOP_DELAY))) == {f"remove {B}"}
+    observed = with_record(two, removing=Removal(B, RemovalCause.SCALE_DOWN, TOO_MANY))
+    assert steps_of(next_change(observed)) == {f"patch Pod {B}"}
+    assert steps_of(next_change(without_traffic(observed, B, ago=LONG_TRAFFIC_STOP_DELAY))) == {f"remove {B}"}
 
 
 @pytest.mark.parametrize(
-    ("seen", "member"),
+    ("observed", "member"),
     [
         (leaving(with_spec(an_observation(Stage.STABLE, members=4), replicas=5), D), D),
         (with_record(leaving(FIVE, E), pending_cleanup=(PendingCleanup(F, retain_volume=False),)), E),
     ],
     ids=["even number of members", "cleanup pending"],
 )
-def test_the_traffic_stop_takes_longer_after_another_member_has_left(seen: Observation, member: str) -> None:
-    assert steps_of(next_change(without_traffic(seen, member))) == set()
-    assert steps_of(next_change(without_traffic(seen, member, ago=LONG_TRAFFIC_STOP_DELAY))) == {f"delete Pod {member}"}
+def test_the_traffic_stop_takes_longer_after_another_member_has_left(observed: Observation, member: str) -> None:
+    assert steps_of(next_change(without_traffic(observed, member))) == set()
+    assert steps_of(next_change(without_traffic(observed, member, ago=LONG_TRAFFIC_STOP_DELAY))) == {
+        f"delete Pod {member}"
+    }
 
 
 def test_the_leader_of_two_members_transfers_leadership_too() -> None:
     two = with_spec(led_by(an_observation(Stage.STABLE, members=2), B), replicas=1)
-    seen = with_record(two, removing=Removal(B, RemovalCause.SCALE_DOWN, TOO_MANY))
-    assert steps_of(next_change(seen)) == {f"move leader to {A}"}
+    observed = with_record(two, removing=Removal(B, RemovalCause.SCALE_DOWN, TOO_MANY))
+    assert steps_of(next_change(observed)) == {f"move leader to {A}"}
 
 
 def test_a_healthy_member_without_a_pod_is_removed_at_once() -> None:
@@ -139,7 +141,7 @@ def test_an_unhealthy_member_is_removed_at_once() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         leaving(not_responding(FIVE, B, C), E),
         leaving(not_responding(FIVE, B, C, E), E),
@@ -148,8 +150,8 @@ def test_an_unhealthy_member_is_removed_at_once() -> None:
     ],
     ids=["two others of five down", "it and two others of five", "another of three down", "it and another of three"],
 )
-def test_no_member_is_stopped_or_removed_unless_a_quorum_remains_without_it(seen: Observation) -> None:
-    assert reconfigure(cluster_state(seen)) is None
+def test_no_member_is_stopped_or_removed_unless_a_quorum_remains_without_it(observed: Observation) -> None:
+    assert reconfigure(cluster_state(observed)) is None
 
 
 def test_one_of_five_members_is_stopped_although_another_one_is_down() -> None:

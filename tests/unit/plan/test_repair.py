@@ -43,10 +43,10 @@ ONE, TWO, THREE, FOUR, FIVE = MEMBERS[:5]
 POD = f"create Pod {ONE}"
 
 
-def repairs(seen: Observation) -> set[str]:
+def repairs(observed: Observation) -> set[str]:
     """Return the steps as words."""
     return steps_of(
-        Plan(Action.STABLE, "", seen.cluster.record, repair(seen, start_check=START_CHECK, entropy=ENTROPY))
+        Plan(Action.STABLE, "", observed.cluster.record, repair(observed, start_check=START_CHECK, entropy=ENTROPY))
     )
 
 
@@ -55,7 +55,7 @@ def test_nothing_is_done_if_nothing_is_missing() -> None:
 
 
 def test_missing_objects_of_the_members_are_recreated() -> None:
-    seen = SEEN
+    observed = SEEN
     for kind, name in (
         (Kind.POD, ONE),
         (Kind.SERVICE, IDENTITY.client_service),
@@ -63,8 +63,8 @@ def test_missing_objects_of_the_members_are_recreated() -> None:
         (Kind.SECRET, IDENTITY.client_secret),
         (Kind.BUDGET, IDENTITY.disruption_budget),
     ):
-        seen = without(seen, kind, name)
-    assert repairs(seen) == {
+        observed = without(observed, kind, name)
+    assert repairs(observed) == {
         POD,
         f"create Service {IDENTITY.client_service}",
         f"create Service {TWO}",
@@ -74,14 +74,14 @@ def test_missing_objects_of_the_members_are_recreated() -> None:
 
 
 def test_all_pods_are_recreated_although_no_quorum_responds() -> None:
-    seen = not_responding(without(SEEN, Kind.POD, ONE, TWO, THREE), ONE, TWO, THREE)
-    assert repairs(seen) == {f"create Pod {name}" for name in (ONE, TWO, THREE)}
+    observed = not_responding(without(SEEN, Kind.POD, ONE, TWO, THREE), ONE, TWO, THREE)
+    assert repairs(observed) == {f"create Pod {name}" for name in (ONE, TWO, THREE)}
 
 
 def test_a_pod_is_recreated_although_the_spec_needs_a_new_record() -> None:
-    seen = with_spec(without(SEEN, Kind.POD, ONE), replicas=5)
-    assert decide(seen).record != seen.cluster.record
-    assert repairs(seen) == {POD}
+    observed = with_spec(without(SEEN, Kind.POD, ONE), replicas=5)
+    assert decide(observed).record != observed.cluster.record
+    assert repairs(observed) == {POD}
 
 
 def test_only_a_pod_that_has_ended_is_deleted() -> None:
@@ -132,9 +132,9 @@ def test_a_member_that_etcd_has_removed_gets_no_pod() -> None:
 
 
 def test_objects_of_removed_members_are_not_deleted() -> None:
-    seen = having(with_record(SEEN, pending_cleanup=(PendingCleanup(FOUR, retain_volume=False),)), a_claim(FOUR))
-    assert steps_of(decide(seen)) == {f"delete PersistentVolumeClaim {FOUR}"}
-    assert repairs(seen) == set()
+    observed = having(with_record(SEEN, pending_cleanup=(PendingCleanup(FOUR, retain_volume=False),)), a_claim(FOUR))
+    assert steps_of(decide(observed)) == {f"delete PersistentVolumeClaim {FOUR}"}
+    assert repairs(observed) == set()
 
 
 def test_a_member_that_was_stopped_for_its_removal_stays_down() -> None:
@@ -143,7 +143,7 @@ def test_a_member_that_was_stopped_for_its_removal_stays_down() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         replace(SEEN, cluster=replace(SEEN.cluster, meta=deleting(SEEN.cluster.meta))),
         with_spec(SEEN, paused=True),
@@ -153,8 +153,8 @@ def test_a_member_that_was_stopped_for_its_removal_stays_down() -> None:
     ],
     ids=["deleted", "paused", "hibernated", "another cluster's object in the way", "not recorded as bootstrapped"],
 )
-def test_nothing_is_done_where_no_step_may_run(seen: Observation) -> None:
-    assert repairs(without(without(seen, Kind.POD, ONE), Kind.SERVICE, TWO)) == set()
+def test_nothing_is_done_where_no_step_may_run(observed: Observation) -> None:
+    assert repairs(without(without(observed, Kind.POD, ONE), Kind.SERVICE, TWO)) == set()
 
 
 def test_a_recreated_pod_never_starts_with_an_empty_data_directory() -> None:
@@ -166,5 +166,5 @@ def test_a_recreated_pod_never_starts_with_an_empty_data_directory() -> None:
 
 def test_a_service_that_selects_other_pods_is_corrected() -> None:
     service = a_service(IDENTITY.client_service)
-    seen = having(SEEN, replace(service, spec={**service.spec, "selector": {"app": "theirs"}}))
-    assert repairs(seen) == {f"patch Service {IDENTITY.client_service}"}
+    observed = having(SEEN, replace(service, spec={**service.spec, "selector": {"app": "theirs"}}))
+    assert repairs(observed) == {f"patch Service {IDENTITY.client_service}"}

@@ -59,9 +59,9 @@ LOST_NODE = a_node("node-1", ready=False, since=NOW - timedelta(seconds=31))
 CHOSEN = Restore("prod", "shop/orders", PATH, "2026-11-22T11:00:00Z", 2**30, 700, 1_763_812_800_000_000)
 
 
-def requested(seen: Observation, **settings: Any) -> Observation:
-    """Return `seen` with `bootstrap.restore` in the spec, and the store that it names."""
-    return replace(with_spec(seen, bootstrap={"restore": restore_settings(**settings)}), store=STORE)
+def requested(observed: Observation, **settings: Any) -> Observation:
+    """Return `observed` with `bootstrap.restore` in the spec, and the store that it names."""
+    return replace(with_spec(observed, bootstrap={"restore": restore_settings(**settings)}), store=STORE)
 
 
 def found(**changes: Any) -> Json:
@@ -78,19 +78,19 @@ def found(**changes: Any) -> Json:
     }
 
 
-def after(seen: Observation, name: str, **changes: Any) -> Observation:
-    """Return `seen` with a Pod that does what is planned now, and has `changes`."""
-    body = wanted_pod(cluster_state(seen))
+def after(observed: Observation, name: str, **changes: Any) -> Observation:
+    """Return `observed` with a Pod that does what is planned now, and has `changes`."""
+    body = wanted_pod(cluster_state(observed))
     assert body is not None
     spec_hash = next(iter(body["metadata"]["annotations"].values()))
-    return having(seen, replace(RestorePod(a_meta(name), spec_hash), **changes))
+    return having(observed, replace(RestorePod(a_meta(name), spec_hash), **changes))
 
 
-def after_search(seen: Observation, document: Json) -> Observation:
-    """Return `seen` after the search has ended a second ago with this report."""
+def after_search(observed: Observation, document: Json) -> Observation:
+    """Return `observed` after the search has ended a second ago with this report."""
     succeeded = "error" not in document
     return after(
-        seen, SEARCH, reports={FIND: document}, error="words", succeeded=succeeded, ended=NOW - timedelta(seconds=1)
+        observed, SEARCH, reports={FIND: document}, error="words", succeeded=succeeded, ended=NOW - timedelta(seconds=1)
     )
 
 
@@ -101,21 +101,21 @@ def failure(reason: str) -> Json:
 
 def restoring(stage: Stage = Stage.OBJECTS_CREATED, **settings: Any) -> Observation:
     """Return a cluster whose first member is being restored, and has a volume."""
-    seen = requested(an_observation(stage, members=1), **settings)
-    return with_record(seen, restore=CHOSEN, cluster_id=None)
+    observed = requested(an_observation(stage, members=1), **settings)
+    return with_record(observed, restore=CHOSEN, cluster_id=None)
 
 
-def after_restore(seen: Observation, **snapshot: Any) -> Observation:
-    """Return `seen` after the Pod has restored the first member. `snapshot` is its report about the snapshot."""
+def after_restore(observed: Observation, **snapshot: Any) -> Observation:
+    """Return `observed` after the Pod has restored the first member. `snapshot` is its report about the snapshot."""
     fetched = {"revision": 700, "alarms": [], "authentication": False, "users": name_set.encode(()), **snapshot}
     reports = {FETCH: fetched, PUBLISH: {"databaseBytes": 2**30}}
-    return after(seen, FIRST, reports=reports, succeeded=True, ended=NOW)
+    return after(observed, FIRST, reports=reports, succeeded=True, ended=NOW)
 
 
 def joining(members: int = 1, **changes: Any) -> Observation:
     """Return a cluster whose first member runs on the restored data, and whose clients can't connect yet."""
-    seen = requested(an_observation(Stage.BOOTSTRAP_DISABLED, members=members))
-    return with_record(seen, restore=replace(CHOSEN, phase=RestorePhase.JOINING), **changes)
+    observed = requested(an_observation(Stage.BOOTSTRAP_DISABLED, members=members))
+    return with_record(observed, restore=replace(CHOSEN, phase=RestorePhase.JOINING), **changes)
 
 
 def test_the_backup_is_found_before_anything_else_is_created() -> None:
@@ -164,15 +164,15 @@ def test_no_other_answer_lets_the_cluster_start_empty(reason: str) -> None:
 
 
 def test_an_old_answer_does_not_let_the_cluster_start_empty() -> None:
-    seen = after_search(requested(an_observation(Stage.EMPTY), ifMissing="StartEmpty"), failure("NotFound"))
-    plan = decide(replace(seen, at=NOW + timedelta(minutes=6)))
+    observed = after_search(requested(an_observation(Stage.EMPTY), ifMissing="StartEmpty"), failure("NotFound"))
+    plan = decide(replace(observed, at=NOW + timedelta(minutes=6)))
     assert (plan.record.voters, steps_of(plan)) == ((), {f"delete Pod {SEARCH}"})
 
 
 def test_the_newest_backup_is_searched_again_after_a_while() -> None:
     """By then there may be a newer one."""
-    seen = after_search(requested(an_observation(Stage.EMPTY)), found())
-    plan = decide(replace(seen, at=NOW + timedelta(minutes=6)))
+    observed = after_search(requested(an_observation(Stage.EMPTY)), found())
+    plan = decide(replace(observed, at=NOW + timedelta(minutes=6)))
     assert (plan.record.voters, steps_of(plan)) == ((), {f"delete Pod {SEARCH}"})
 
 
@@ -184,31 +184,31 @@ def test_newer_backups_that_cannot_be_restored_are_named() -> None:
 
 
 def test_a_backup_that_is_requested_before_the_cluster_has_bootstrapped_is_restored() -> None:
-    seen = requested(an_observation(Stage.OBJECTS_CREATED), ifMissing="StartEmpty")
-    plan = decide(seen)
+    observed = requested(an_observation(Stage.OBJECTS_CREATED), ifMissing="StartEmpty")
+    plan = decide(observed)
     assert (plan.action, plan.record.voters) == (Action.FIND_BACKUP, ())
     assert {each.member for each in plan.record.pending_cleanup} == set(MEMBERS[:3])
 
 
 def test_a_cluster_that_may_start_empty_does_not_start_over() -> None:
     empty = decide(after_search(requested(an_observation(Stage.EMPTY), ifMissing="StartEmpty"), failure("NotFound")))
-    seen = requested(an_observation(Stage.OBJECTS_CREATED), ifMissing="StartEmpty")
+    observed = requested(an_observation(Stage.OBJECTS_CREATED), ifMissing="StartEmpty")
     assert empty.record.no_backup_at == "prod/shop/orders"
-    assert len(decide(with_record(seen, no_backup_at=empty.record.no_backup_at)).record.voters) == 3
+    assert len(decide(with_record(observed, no_backup_at=empty.record.no_backup_at)).record.voters) == 3
 
 
 @pytest.mark.parametrize("stage", [Stage.EMPTY, Stage.SECRETS_CREATED])
 def test_what_keeps_the_pod_from_running_is_reported(stage: Stage) -> None:
-    seen = requested(an_observation(stage)) if stage is Stage.EMPTY else restoring(stage)
+    observed = requested(an_observation(stage)) if stage is Stage.EMPTY else restoring(stage)
     name = SEARCH if stage is Stage.EMPTY else FIRST
-    plan = decide(after(seen, name, problem=Problem(Cause.CONTAINER_CONFIG, 'secret "keys" not found')))
+    plan = decide(after(observed, name, problem=Problem(Cause.CONTAINER_CONFIG, 'secret "keys" not found')))
     assert block_reasons(plan) == [BlockReason.CONTAINER_CONFIG_ERROR]
     assert plan.blocked[0].message == 'secret "keys" not found'
 
 
 def test_an_answer_about_another_path_does_not_count() -> None:
-    seen = after_search(requested(an_observation(Stage.EMPTY), ifMissing="StartEmpty"), failure("NotFound"))
-    other = with_spec(seen, bootstrap={"restore": restore_settings(path="shop/users", ifMissing="StartEmpty")})
+    observed = after_search(requested(an_observation(Stage.EMPTY), ifMissing="StartEmpty"), failure("NotFound"))
+    other = with_spec(observed, bootstrap={"restore": restore_settings(path="shop/users", ifMissing="StartEmpty")})
     plan = decide(other)
     assert (plan.record.voters, steps_of(plan)) == ((), {f"delete Pod {SEARCH}"})
 
@@ -244,16 +244,16 @@ def test_a_backup_that_cannot_be_restored_is_reported_before_anything_is_created
     [("StoreUnavailable", 5, False), ("StoreUnavailable", 11, True), ("Damaged", 60, False), ("Damaged", 301, True)],
 )
 def test_a_failed_search_is_repeated_after_a_while(reason: str, seconds: int, again: bool) -> None:  # noqa: FBT001
-    seen = after_search(requested(an_observation(Stage.EMPTY)), failure(reason))
-    plan = decide(replace(seen, at=NOW + timedelta(seconds=seconds - 1)))
+    observed = after_search(requested(an_observation(Stage.EMPTY)), failure(reason))
+    plan = decide(replace(observed, at=NOW + timedelta(seconds=seconds - 1)))
     assert steps_of(plan) == ({f"delete Pod {SEARCH}"} if again else set())
     assert all(isinstance(step, Delete) and step.grace is None for step in plan.steps), "containers may still run"
 
 
 def test_a_pod_on_a_lost_node_is_deleted_by_force() -> None:
-    seen = requested(an_observation(Stage.EMPTY))
+    observed = requested(an_observation(Stage.EMPTY))
     meta = replace(a_meta(SEARCH), deleting=True)
-    plan = decide(after(seen, SEARCH, meta=meta, ends_by=NOW - timedelta(seconds=11)))
+    plan = decide(after(observed, SEARCH, meta=meta, ends_by=NOW - timedelta(seconds=11)))
     assert [step.grace for step in plan.steps if isinstance(step, Delete)] == [0]
 
 
@@ -266,20 +266,20 @@ def test_the_first_member_is_restored_on_its_volume_and_etcd_does_not_run() -> N
 
 
 def test_pods_of_joining_members_wait_in_their_start_check_while_the_first_one_is_restored() -> None:
-    seen = requested(an_observation(Stage.SECRETS_CREATED))
-    seen = with_record(seen, restore=CHOSEN, cluster_id=None, voters=MEMBERS[:1], joining=MEMBERS[1:3])
-    plan = decide(seen)
+    observed = requested(an_observation(Stage.SECRETS_CREATED))
+    observed = with_record(observed, restore=CHOSEN, cluster_id=None, voters=MEMBERS[:1], joining=MEMBERS[1:3])
+    plan = decide(observed)
     for name in MEMBERS[1:3]:
         (check,) = (each for each in created_body(plan, "Pod", name)["spec"]["initContainers"] if "args" in each)
         assert "--wait" in check["args"]
-        assert f"--peers={peer_url(IDENTITY, FIRST, seen.cluster.spec.tls)}" in check["args"]
+        assert f"--peers={peer_url(IDENTITY, FIRST, observed.cluster.spec.tls)}" in check["args"]
 
 
 def test_the_secret_of_a_joining_member_lets_it_start_beside_the_first_one() -> None:
-    seen = requested(an_observation(Stage.OBJECTS_CREATED))
-    seen = with_record(seen, restore=CHOSEN, cluster_id=None, voters=MEMBERS[:1], joining=MEMBERS[1:3])
-    written = {step.name: step.wanted.texts for step in decide(seen).steps if isinstance(step, WriteSecret)}
-    tls = seen.cluster.spec.tls
+    observed = requested(an_observation(Stage.OBJECTS_CREATED))
+    observed = with_record(observed, restore=CHOSEN, cluster_id=None, voters=MEMBERS[:1], joining=MEMBERS[1:3])
+    written = {step.name: step.wanted.texts for step in decide(observed).steps if isinstance(step, WriteSecret)}
+    tls = observed.cluster.spec.tls
     assert written[FIRST][INITIAL_CLUSTER] == BOOTSTRAP_DISABLED
     assert written[MEMBERS[1]][INITIAL_CLUSTER] == initial_cluster(IDENTITY, MEMBERS[:2], tls)
 
@@ -318,8 +318,8 @@ def test_etcd_starts_only_after_the_restore_is_recorded() -> None:
 
 
 def test_a_pod_that_restored_another_backup_does_not_count() -> None:
-    seen = after_restore(restoring(Stage.SECRETS_CREATED))
-    plan = decide(with_record(seen, restore=replace(CHOSEN, path="shop/orders/0d7c/other")))
+    observed = after_restore(restoring(Stage.SECRETS_CREATED))
+    plan = decide(with_record(observed, restore=replace(CHOSEN, path="shop/orders/0d7c/other")))
     assert plan.record.restore is not None
     assert plan.record.restore.phase is RestorePhase.RESTORING
 
@@ -334,11 +334,11 @@ def test_a_pod_that_restored_another_backup_does_not_count() -> None:
     ],
 )
 def test_etcd_does_not_start_on_data_that_it_could_not_use(spec: Json, snapshot: Json, words: str) -> None:
-    seen = restoring(Stage.SECRETS_CREATED)
-    seen = replace(with_spec(seen, **spec, bootstrap={"restore": restore_settings()}), store=STORE)
-    seen = with_record(seen, target_version=seen.cluster.spec.version)
-    plan = decide(after_restore(seen, **snapshot))
-    assert plan.record == seen.cluster.record
+    observed = restoring(Stage.SECRETS_CREATED)
+    observed = replace(with_spec(observed, **spec, bootstrap={"restore": restore_settings()}), store=STORE)
+    observed = with_record(observed, target_version=observed.cluster.spec.version)
+    plan = decide(after_restore(observed, **snapshot))
+    assert plan.record == observed.cluster.record
     assert words in plan.blocked[0].message
 
 
@@ -350,15 +350,15 @@ def test_corrupt_data_is_restored_if_the_user_accepts_it() -> None:
 
 @pytest.mark.parametrize(("users", "missing"), [((), "orders-client"), (("orders-client",), "")])
 def test_a_missing_user_of_the_client_certificate_is_recorded(users: tuple[str, ...], missing: str) -> None:
-    seen = after_restore(restoring(Stage.SECRETS_CREATED), authentication=True, users=name_set.encode(users))
-    restore = decide(seen).record.restore
+    observed = after_restore(restoring(Stage.SECRETS_CREATED), authentication=True, users=name_set.encode(users))
+    restore = decide(observed).record.restore
     assert restore is not None
     assert restore.missing_user == missing
 
 
 def test_another_member_is_restored_if_the_volume_is_lost() -> None:
-    seen = restoring()
-    plan = decide(having(seen, a_claim(FIRST, lost=True)))
+    observed = restoring()
+    plan = decide(having(observed, a_claim(FIRST, lost=True)))
     assert plan.record.voters != (FIRST,)
     assert len(plan.record.voters) == 1
     assert plan.record.pending_cleanup == (PendingCleanup(FIRST, retain_volume=False),)
@@ -388,9 +388,9 @@ def test_a_volume_that_waits_for_a_lost_node_is_given_up(
     problem: Problem | None,
     again: bool,  # noqa: FBT001
 ) -> None:
-    seen = after(restoring(), FIRST, problem=problem)
-    seen = on_nodes(having(seen, replace(a_claim(FIRST), node="node-1", bound=bound)), node_1=node)
-    assert (decide(seen).record.voters != (FIRST,)) is again
+    observed = after(restoring(), FIRST, problem=problem)
+    observed = on_nodes(having(observed, replace(a_claim(FIRST), node="node-1", bound=bound)), node_1=node)
+    assert (decide(observed).record.voters != (FIRST,)) is again
 
 
 def test_a_recorded_backup_that_disappears_never_leads_to_an_empty_cluster() -> None:
@@ -417,9 +417,9 @@ def test_a_volume_that_a_webhook_has_changed_is_kept() -> None:
 
 
 def test_another_member_is_restored_if_the_first_one_loses_its_data_before_clients_connect() -> None:
-    seen = not_responding(joining())
+    observed = not_responding(joining())
     lost = Problem(Cause.DATA_LOST, "the data is gone")
-    plan = decide(having(seen, replace(seen.pods[FIRST], running=False, problem=lost)))
+    plan = decide(having(observed, replace(observed.pods[FIRST], running=False, problem=lost)))
     assert plan.record.restore == CHOSEN
     assert plan.record.cluster_id is None
     assert plan.record.voters != (FIRST,)
@@ -446,8 +446,8 @@ def test_a_volume_with_all_data_is_kept_until_clients_can_connect() -> None:
 def test_a_volume_with_all_data_is_kept_if_another_backup_is_requested() -> None:
     """It may turn out that the other one can't be restored."""
     given_up = (PendingCleanup(B, retain_volume=False),)
-    seen = with_record(restoring(path="other"), restore=replace(CHOSEN, copies=(B,)), pending_cleanup=given_up)
-    plan = decide(having(seen, a_claim(B)))
+    observed = with_record(restoring(path="other"), restore=replace(CHOSEN, copies=(B,)), pending_cleanup=given_up)
+    plan = decide(having(observed, a_claim(B)))
     assert plan.record.restore is None
     assert PendingCleanup(B, retain_volume=True) in plan.record.pending_cleanup
     assert PendingCleanup(FIRST, retain_volume=False) in plan.record.pending_cleanup
@@ -455,10 +455,10 @@ def test_a_volume_with_all_data_is_kept_if_another_backup_is_requested() -> None
 
 def test_a_restored_volume_is_kept_even_if_etcd_has_not_started() -> None:
     """The user may have been asked for larger volumes, or for another backup."""
-    seen = after_restore(restoring(path="other"))
-    assert PendingCleanup(FIRST, retain_volume=True) in decide(seen).record.pending_cleanup
+    observed = after_restore(restoring(path="other"))
+    assert PendingCleanup(FIRST, retain_volume=True) in decide(observed).record.pending_cleanup
     resized = with_spec(after_restore(restoring(), alarms=["CORRUPT"]), storage={"size": "99Gi"})
-    claim = seen.claims[FIRST]
+    claim = observed.claims[FIRST]
     asked = replace(claim.meta, annotations={REQUESTED_STORAGE: "8Gi"})
     restore = decide(having(resized, replace(claim, meta=asked))).record.restore
     assert restore is not None
@@ -467,15 +467,15 @@ def test_a_restored_volume_is_kept_even_if_etcd_has_not_started() -> None:
 
 @pytest.mark.parametrize(("cause", "copies"), [(Cause.DATA_CORRUPTED, (FIRST,)), (Cause.DATA_LOST, ())])
 def test_damaged_data_is_kept_too(cause: Cause, copies: tuple[str, ...]) -> None:
-    seen = not_responding(joining())
-    plan = decide(having(seen, replace(seen.pods[FIRST], running=False, problem=Problem(cause, "words"))))
+    observed = not_responding(joining())
+    plan = decide(having(observed, replace(observed.pods[FIRST], running=False, problem=Problem(cause, "words"))))
     assert plan.record.restore == replace(CHOSEN, copies=copies)
 
 
 def test_a_volume_with_all_data_is_named_if_the_backup_is_gone() -> None:
-    seen = with_record(restoring(), restore=replace(CHOSEN, copies=(C, B)))
-    seen = after(seen, FIRST, reports={FETCH: failure("NotFound")}, error="there is no backup", ended=NOW)
-    (blocker,) = decide(having(seen, a_claim(B))).blocked
+    observed = with_record(restoring(), restore=replace(CHOSEN, copies=(C, B)))
+    observed = after(observed, FIRST, reports={FETCH: failure("NotFound")}, error="there is no backup", ended=NOW)
+    (blocker,) = decide(having(observed, a_claim(B))).blocked
     assert blocker.message == f"there is no backup; the volume of {B} has its data, too"
 
 
@@ -503,10 +503,10 @@ def test_a_backup_that_was_replaced_after_its_selection_is_selected_again() -> N
 
 def test_data_of_an_earlier_attempt_is_not_used() -> None:
     """It may be from another backup at the same path."""
-    seen = after_restore(restoring())
-    pod = seen.restore_pods[FIRST]
+    observed = after_restore(restoring())
+    pod = observed.restore_pods[FIRST]
     earlier = {**pod.reports, PUBLISH: {"databaseBytes": 2**30, "earlier": True}}
-    plan = decide(having(seen, replace(pod, reports=earlier)))
+    plan = decide(having(observed, replace(pod, reports=earlier)))
     assert plan.record.restore == CHOSEN
     assert plan.record.voters != (FIRST,)
 
@@ -520,8 +520,8 @@ def test_a_pod_that_kubernetes_does_not_evict_from_a_lost_node_is_not_waited_for
 
 
 def test_a_node_whose_clock_is_ahead_does_not_hold_up_the_restore() -> None:
-    seen = after_search(requested(an_observation(Stage.EMPTY)), found())
-    plan = decide(replace(seen, at=NOW - timedelta(minutes=6)))
+    observed = after_search(requested(an_observation(Stage.EMPTY)), found())
+    plan = decide(replace(observed, at=NOW - timedelta(minutes=6)))
     assert plan.record.restore is not None
     empty = after_search(requested(an_observation(Stage.EMPTY), ifMissing="StartEmpty"), failure("NotFound"))
     assert decide(replace(empty, at=NOW - timedelta(minutes=6))).record.voters == ()
@@ -534,10 +534,10 @@ def test_a_search_without_a_report_is_a_failure() -> None:
 
 def test_joining_members_make_room_for_the_first_one() -> None:
     """Their volumes are empty, and may only be usable on the same node."""
-    seen = with_record(having(restoring(), a_claim(B), a_joining_pod(B, peers=(FIRST,))), joining=(B,))
+    observed = with_record(having(restoring(), a_claim(B), a_joining_pod(B, peers=(FIRST,))), joining=(B,))
     claim, pod = f"delete PersistentVolumeClaim {B}", f"delete Pod {B}"
-    assert not {claim, pod} & steps_of(decide(seen))
-    crowded_out = after(seen, FIRST, problem=NO_PLACE)
+    assert not {claim, pod} & steps_of(decide(observed))
+    crowded_out = after(observed, FIRST, problem=NO_PLACE)
     plan = decide(crowded_out)
     assert {claim, pod} & steps_of(plan) == {claim}
     assert f"there is no place for {FIRST}" in plan.message
@@ -547,10 +547,12 @@ def test_joining_members_make_room_for_the_first_one() -> None:
 
 
 def test_joining_members_make_room_in_a_running_cluster_without_a_quorum() -> None:
-    seen = with_record(an_observation(Stage.STABLE, members=1), joining=(B,))
-    seen = having(seen, a_claim(B), a_joining_pod(B, peers=(FIRST,)), replace(seen.pods[FIRST], problem=NO_PLACE))
-    assert f"delete Pod {B}" not in steps_of(decide(seen))
-    steps = steps_of(decide(not_responding(seen)))
+    observed = with_record(an_observation(Stage.STABLE, members=1), joining=(B,))
+    observed = having(
+        observed, a_claim(B), a_joining_pod(B, peers=(FIRST,)), replace(observed.pods[FIRST], problem=NO_PLACE)
+    )
+    assert f"delete Pod {B}" not in steps_of(decide(observed))
+    steps = steps_of(decide(not_responding(observed)))
     assert f"delete Pod {B}" in steps
     assert f"delete PersistentVolumeClaim {B}" not in steps
 
@@ -558,14 +560,14 @@ def test_joining_members_make_room_in_a_running_cluster_without_a_quorum() -> No
 @pytest.mark.parametrize(("seconds", "again"), [(20, False), (31, True)])
 def test_a_lost_node_is_not_waited_for_before_clients_connect(seconds: int, again: bool) -> None:  # noqa: FBT001
     away = a_node("node-1", ready=False, since=NOW - timedelta(seconds=seconds))
-    seen = on_nodes(not_responding(joining()), node_1=away)
-    assert (decide(seen).record.voters != (FIRST,)) is again
+    observed = on_nodes(not_responding(joining()), node_1=away)
+    assert (decide(observed).record.voters != (FIRST,)) is again
 
 
 def test_no_member_is_given_up_while_a_quorum_responds() -> None:
     away = a_node("node-1", ready=False, since=NOW - timedelta(seconds=31))
-    seen = on_nodes(not_responding(joining(3), FIRST), node_1=away)
-    assert FIRST in decide(seen).record.voters
+    observed = on_nodes(not_responding(joining(3), FIRST), node_1=away)
+    assert FIRST in decide(observed).record.voters
 
 
 def test_a_member_that_only_does_not_respond_is_not_restored_again() -> None:
@@ -573,19 +575,21 @@ def test_a_member_that_only_does_not_respond_is_not_restored_again() -> None:
 
 
 def test_once_clients_can_connect_nothing_is_restored_again() -> None:
-    seen = with_record(not_responding(joining()), restore=replace(CHOSEN, phase=RestorePhase.COMPLETE))
+    observed = with_record(not_responding(joining()), restore=replace(CHOSEN, phase=RestorePhase.COMPLETE))
     lost = Problem(Cause.DATA_LOST, "the data is gone")
-    plan = decide(having(seen, replace(seen.pods[FIRST], running=False, problem=lost)))
+    plan = decide(having(observed, replace(observed.pods[FIRST], running=False, problem=lost)))
     assert plan.record.voters == (FIRST,)
-    without_id = with_record(having(seen, replace(seen.pods[FIRST], running=False, problem=lost)), cluster_id=None)
+    without_id = with_record(
+        having(observed, replace(observed.pods[FIRST], running=False, problem=lost)), cluster_id=None
+    )
     assert decide(without_id).record.voters == (FIRST,)
     assert not any(isinstance(step, Delete) and step.kind is Kind.CLAIM for step in plan.steps)
 
 
 @pytest.mark.parametrize(("members", "replicas", "complete"), [(1, 3, False), (2, 3, True), (1, 1, True), (2, 5, True)])
 def test_clients_can_connect_once_two_members_have_the_data(members: int, replicas: int, complete: bool) -> None:  # noqa: FBT001
-    seen = with_spec(joining(members), replicas=replicas, bootstrap={"restore": restore_settings()})
-    plan = decide(seen)
+    observed = with_spec(joining(members), replicas=replicas, bootstrap={"restore": restore_settings()})
+    plan = decide(observed)
     assert plan.record.accepts_clients is complete
 
 
@@ -594,16 +598,16 @@ def test_clients_cannot_connect_before_the_restore_is_complete() -> None:
 
 
 def test_alarms_of_the_backup_are_cleared_before_clients_connect() -> None:
-    seen = reporting(joining(), FIRST, errors=("memberID:1 alarm:NOSPACE ",))
-    plan = decide(with_spec(seen, replicas=1, bootstrap={"restore": restore_settings()}))
+    observed = reporting(joining(), FIRST, errors=("memberID:1 alarm:NOSPACE ",))
+    plan = decide(with_spec(observed, replicas=1, bootstrap={"restore": restore_settings()}))
     assert not plan.record.accepts_clients
     assert [type(step) for step in plan.steps if isinstance(step, DisarmAlarms)] == [DisarmAlarms]
     assert f"disarm alarms through {FIRST}" in steps_of(plan)
 
 
 def test_alarms_of_a_running_cluster_are_not_cleared() -> None:
-    seen = reporting(joining(3), FIRST, errors=("memberID:1 alarm:NOSPACE ",))
-    plan = decide(with_record(seen, restore=replace(CHOSEN, phase=RestorePhase.COMPLETE)))
+    observed = reporting(joining(3), FIRST, errors=("memberID:1 alarm:NOSPACE ",))
+    plan = decide(with_record(observed, restore=replace(CHOSEN, phase=RestorePhase.COMPLETE)))
     assert not any(isinstance(step, DisarmAlarms) for step in plan.steps)
 
 
@@ -621,35 +625,35 @@ def test_another_path_starts_the_restore_over() -> None:
 def test_secrets_of_the_first_attempt_do_not_prove_that_clients_have_connected() -> None:
     """Bootstrap is disabled in the Secret of a member that is being restored."""
     disabled = requested(an_observation(Stage.BOOTSTRAP_DISABLED, members=1))
-    seen = with_record(
+    observed = with_record(
         disabled,
         voters=(),
         restore=None,
         cluster_id=None,
         pending_cleanup=(PendingCleanup(FIRST, retain_volume=False),),
     )
-    assert BlockReason.STATUS_LOST not in block_reasons(decide(having(without(seen, Kind.POD, FIRST))))
+    assert BlockReason.STATUS_LOST not in block_reasons(decide(having(without(observed, Kind.POD, FIRST))))
 
 
 def test_a_restore_continues_if_its_settings_are_removed() -> None:
-    seen = replace(with_spec(restoring()), store=STORE)
-    assert f"create Pod {FIRST}" in steps_of(decide(seen))
+    observed = replace(with_spec(restoring()), store=STORE)
+    assert f"create Pod {FIRST}" in steps_of(decide(observed))
 
 
 def test_a_changed_number_of_replicas_does_not_disturb_the_restore() -> None:
-    seen = with_spec(restoring(), replicas=5, bootstrap={"restore": restore_settings()})
-    assert decide(seen).record.voters == (FIRST,)
+    observed = with_spec(restoring(), replicas=5, bootstrap={"restore": restore_settings()})
+    assert decide(observed).record.voters == (FIRST,)
 
 
 def test_a_restored_cluster_whose_id_is_missing_in_the_status_is_not_restored_again() -> None:
-    seen = requested(an_observation(Stage.STABLE, members=1))
-    plan = decide(with_record(seen, restore=replace(CHOSEN, phase=RestorePhase.JOINING)))
+    observed = requested(an_observation(Stage.STABLE, members=1))
+    plan = decide(with_record(observed, restore=replace(CHOSEN, phase=RestorePhase.JOINING)))
     assert block_reasons(plan) == [BlockReason.STATUS_LOST]
 
 
 def test_the_first_member_is_the_only_one_that_etcd_lists_after_a_restore() -> None:
-    seen = with_record(joining(), cluster_id=None)
-    plan = decide(listing(seen, a_member(FIRST)))
+    observed = with_record(joining(), cluster_id=None)
+    plan = decide(listing(observed, a_member(FIRST)))
     assert plan.record.bootstrapped
     assert not plan.record.accepts_clients
 
@@ -658,8 +662,8 @@ def test_the_first_member_is_the_only_one_that_etcd_lists_after_a_restore() -> N
 def test_the_cluster_id_is_recorded_again_if_an_old_status_returns_while_members_join(
     listed: tuple[str, ...], *, recorded: bool
 ) -> None:
-    seen = with_record(joining(), cluster_id=None, joining=(B,))
-    plan = decide(listing(seen, *(a_member(name) for name in listed)))
+    observed = with_record(joining(), cluster_id=None, joining=(B,))
+    plan = decide(listing(observed, *(a_member(name) for name in listed)))
     assert plan.record.bootstrapped is recorded
 
 

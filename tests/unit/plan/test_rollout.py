@@ -57,9 +57,9 @@ STABLE = led_by(an_observation(Stage.STABLE), C)
 CHANGED = with_spec(STABLE, **CHANGE)
 
 
-def as_specified(seen: Observation, *members: str) -> Observation:
-    """Return `seen` after the Pods of `members` were recreated with the new settings and serve."""
-    return having(seen, *(a_pod(member, spec=NEW, voter=True) for member in members))
+def as_specified(observed: Observation, *members: str) -> Observation:
+    """Return `observed` after the Pods of `members` were recreated with the new settings and serve."""
+    return having(observed, *(a_pod(member, spec=NEW, voter=True) for member in members))
 
 
 def without_traffic(member: str, *, ago: timedelta = LONG_TRAFFIC_STOP_DELAY) -> Pod:
@@ -67,11 +67,11 @@ def without_traffic(member: str, *, ago: timedelta = LONG_TRAFFIC_STOP_DELAY) ->
     return replace(a_pod(member), traffic_stopped_at=NOW - ago)
 
 
-def restart_plan(seen: Observation) -> Plan:
+def restart_plan(observed: Observation) -> Plan:
     """Return the plan of the rolling restart."""
-    plan = restart(cluster_state(seen))
+    plan = restart(cluster_state(observed))
     assert plan is not None
-    assert plan.record == seen.cluster.record
+    assert plan.record == observed.cluster.record
     return plan
 
 
@@ -108,9 +108,9 @@ def test_traffic_to_the_first_follower_stops_before_its_restart() -> None:
 
 
 def test_after_the_traffic_stop_the_pod_is_deleted_and_the_reason_names_the_change() -> None:
-    seen = having(CHANGED, without_traffic(A))
-    plan = restart_plan(seen)
-    assert plan.steps == (Delete(Kind.POD, seen.pods[A].meta, f"{A} restarts: resources changed"),)
+    observed = having(CHANGED, without_traffic(A))
+    plan = restart_plan(observed)
+    assert plan.steps == (Delete(Kind.POD, observed.pods[A].meta, f"{A} restarts: resources changed"),)
     assert (plan.action, plan.requeue_after) == ("RollingRestart", REQUEUE_SOON)
 
 
@@ -153,28 +153,32 @@ BACK_IN_ETCD: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", NOT_BACK.values(), ids=NOT_BACK)
-def test_the_next_member_keeps_its_traffic_until_etcd_has_the_previous_one_back(seen: Observation) -> None:
-    assert wait_message(restart_plan(seen)) == f"waiting for {A} to be ready before restarting {B}: resources changed"
-    enabled = enable_traffic(cluster_state(having(seen, without_traffic(B))))
+@pytest.mark.parametrize("observed", NOT_BACK.values(), ids=NOT_BACK)
+def test_the_next_member_keeps_its_traffic_until_etcd_has_the_previous_one_back(observed: Observation) -> None:
+    assert (
+        wait_message(restart_plan(observed)) == f"waiting for {A} to be ready before restarting {B}: resources changed"
+    )
+    enabled = enable_traffic(cluster_state(having(observed, without_traffic(B))))
     assert enabled is not None
     assert f"patch Pod {B}" in steps_of(enabled)
 
 
-@pytest.mark.parametrize("seen", BACK_IN_ETCD.values(), ids=BACK_IN_ETCD)
-def test_traffic_to_the_next_member_stops_early_but_it_restarts_only_when_all_others_serve(seen: Observation) -> None:
-    assert steps_of(restart_plan(seen)) == {f"patch Pod {B}"}
-    then = having(seen, without_traffic(B, ago=2 * LONG_TRAFFIC_STOP_DELAY))
+@pytest.mark.parametrize("observed", BACK_IN_ETCD.values(), ids=BACK_IN_ETCD)
+def test_traffic_to_the_next_member_stops_early_but_it_restarts_only_when_all_others_serve(
+    observed: Observation,
+) -> None:
+    assert steps_of(restart_plan(observed)) == {f"patch Pod {B}"}
+    then = having(observed, without_traffic(B, ago=2 * LONG_TRAFFIC_STOP_DELAY))
     assert wait_message(restart_plan(then)) == f"waiting for {A} to be ready before restarting {B}: resources changed"
     enabled = enable_traffic(cluster_state(then))
     assert enabled is None or f"patch Pod {B}" not in steps_of(enabled)
 
 
 def test_a_member_that_is_not_ready_gets_traffic_only_after_it_stopped_for_the_next_one() -> None:
-    seen = BACK_IN_ETCD["it is not ready and receives no traffic"]
-    assert steps_of(restart_plan(seen)) == {f"patch Pod {B}"}
-    assert enable_traffic(cluster_state(seen)) is None
-    enabled = enable_traffic(cluster_state(having(seen, without_traffic(B))))
+    observed = BACK_IN_ETCD["it is not ready and receives no traffic"]
+    assert steps_of(restart_plan(observed)) == {f"patch Pod {B}"}
+    assert enable_traffic(cluster_state(observed)) is None
+    enabled = enable_traffic(cluster_state(having(observed, without_traffic(B))))
     assert enabled is not None
     assert steps_of(enabled) == {f"patch Pod {A}"}
 
@@ -187,9 +191,11 @@ def test_a_member_that_is_ready_gets_traffic_at_once() -> None:
 
 
 def test_a_member_that_waits_too_long_for_its_restart_gets_traffic_again() -> None:
-    seen = having(BACK_IN_ETCD["it is not ready"], without_traffic(B, ago=2 * MAX_TIME_WITHOUT_TRAFFIC))
-    assert wait_message(restart_plan(seen)) == f"waiting for {A} to be ready before restarting {B}: resources changed"
-    enabled = enable_traffic(cluster_state(seen))
+    observed = having(BACK_IN_ETCD["it is not ready"], without_traffic(B, ago=2 * MAX_TIME_WITHOUT_TRAFFIC))
+    assert (
+        wait_message(restart_plan(observed)) == f"waiting for {A} to be ready before restarting {B}: resources changed"
+    )
+    enabled = enable_traffic(cluster_state(observed))
     assert enabled is not None
     assert f"patch Pod {B}" in steps_of(enabled)
     again = replace(a_pod(B, voter=True), traffic_stopped_at=NOW - 2 * MAX_TIME_WITHOUT_TRAFFIC)
@@ -198,8 +204,8 @@ def test_a_member_that_waits_too_long_for_its_restart_gets_traffic_again() -> No
 
 
 def test_both_members_of_a_cluster_of_two_get_traffic() -> None:
-    seen = with_spec(led_by(an_observation(Stage.STABLE, members=2), B), **CHANGE)
-    enabled = enable_traffic(cluster_state(having(seen, a_pod(A))))
+    observed = with_spec(led_by(an_observation(Stage.STABLE, members=2), B), **CHANGE)
+    enabled = enable_traffic(cluster_state(having(observed, a_pod(A))))
     assert enabled is not None
     assert steps_of(enabled) == {f"patch Pod {A}"}
 
@@ -232,9 +238,9 @@ def test_the_next_member_restarts_when_the_previous_one_serves() -> None:
 
 
 def test_a_member_does_not_restart_before_proxies_have_stopped_its_traffic() -> None:
-    seen = having(as_specified(CHANGED, A), without_traffic(B, ago=LONG_TRAFFIC_STOP_DELAY / 4))
-    assert wait_message(restart_plan(seen)) == f"waiting until clients stop using {B}"
-    assert restart_plan(seen).requeue_after == pytest.approx(0.75 * LONG_TRAFFIC_STOP_DELAY.total_seconds())
+    observed = having(as_specified(CHANGED, A), without_traffic(B, ago=LONG_TRAFFIC_STOP_DELAY / 4))
+    assert wait_message(restart_plan(observed)) == f"waiting until clients stop using {B}"
+    assert restart_plan(observed).requeue_after == pytest.approx(0.75 * LONG_TRAFFIC_STOP_DELAY.total_seconds())
 
 
 def test_the_leader_restarts_last_and_transfers_leadership_before() -> None:
@@ -246,19 +252,19 @@ def test_the_leader_restarts_last_and_transfers_leadership_before() -> None:
 
 
 def test_no_member_of_a_cluster_of_two_restarts_and_the_plan_says_why() -> None:
-    seen = with_spec(led_by(an_observation(Stage.STABLE, members=2), B), **CHANGE)
+    observed = with_spec(led_by(an_observation(Stage.STABLE, members=2), B), **CHANGE)
     expected = f"{A} doesn't restart yet (resources changed): 2 of 2 voters healthy, quorum is 2"
-    assert wait_message(restart_plan(seen)) == expected
+    assert wait_message(restart_plan(observed)) == expected
 
 
 def test_a_single_member_restarts() -> None:
-    seen = with_spec(an_observation(Stage.STABLE, members=1), replicas=1, **CHANGE)
-    assert steps_of(restart_plan(seen)) == {f"delete Pod {A}"}
+    observed = with_spec(an_observation(Stage.STABLE, members=1), replicas=1, **CHANGE)
+    assert steps_of(restart_plan(observed)) == {f"delete Pod {A}"}
 
 
-def down(seen: Observation, *members: str) -> Observation:
-    """Return `seen` with these members down: they don't respond, and their kubelets report them as not ready."""
-    return unready(not_responding(seen, *members), *members)
+def down(observed: Observation, *members: str) -> Observation:
+    """Return `observed` with these members down: they don't respond, and their kubelets report them as not ready."""
+    return unready(not_responding(observed, *members), *members)
 
 
 def test_a_member_that_does_not_serve_restarts_first_and_without_waiting() -> None:
@@ -277,9 +283,9 @@ def test_a_member_that_does_not_serve_does_not_wait_for_another_one_that_is_down
 
 
 def test_other_members_get_traffic_while_an_unhealthy_one_restarts() -> None:
-    seen = having(down(CHANGED, A), a_pod(B, spec=NEW))
-    assert steps_of(restart_plan(seen)) == {f"delete Pod {A}"}
-    enabled = enable_traffic(cluster_state(seen))
+    observed = having(down(CHANGED, A), a_pod(B, spec=NEW))
+    assert steps_of(restart_plan(observed)) == {f"delete Pod {A}"}
+    enabled = enable_traffic(cluster_state(observed))
     assert enabled is not None
     assert f"patch Pod {B}" in steps_of(enabled)
 
@@ -299,8 +305,10 @@ def test_a_pod_whose_etcd_does_not_run_is_not_part_of_the_rolling_restart(pod: P
 
 
 def test_no_member_restarts_while_one_with_the_new_settings_is_down() -> None:
-    seen = not_responding(as_specified(CHANGED, B), B)
-    assert wait_message(restart_plan(seen)) == f"waiting for {B} to be ready before restarting {A}: resources changed"
+    observed = not_responding(as_specified(CHANGED, B), B)
+    assert (
+        wait_message(restart_plan(observed)) == f"waiting for {B} to be ready before restarting {A}: resources changed"
+    )
 
 
 def test_a_rolling_restart_waits_for_a_member_on_a_lost_node() -> None:
@@ -313,8 +321,10 @@ def test_a_rolling_restart_waits_for_a_member_on_a_lost_node() -> None:
 
 
 def test_a_member_that_lost_its_data_is_not_restarted() -> None:
-    seen = without(not_responding(CHANGED, A), Kind.CLAIM, A)
-    assert wait_message(restart_plan(seen)) == f"waiting for {A} to be ready before restarting {B}: resources changed"
+    observed = without(not_responding(CHANGED, A), Kind.CLAIM, A)
+    assert (
+        wait_message(restart_plan(observed)) == f"waiting for {A} to be ready before restarting {B}: resources changed"
+    )
 
 
 def test_a_rolling_restart_waits_for_a_healthy_member_on_a_node_that_is_cut_off() -> None:
@@ -376,15 +386,15 @@ KEPT: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", KEPT.values(), ids=KEPT)
-def test_a_pod_whose_etcd_may_run_or_is_starting_again_keeps_its_settings_until_its_turn(seen: Observation) -> None:
-    assert not any(can_restart_now(cluster_state(seen), pod) for pod in seen.pods.values())
+@pytest.mark.parametrize("observed", KEPT.values(), ids=KEPT)
+def test_a_pod_whose_etcd_may_run_or_is_starting_again_keeps_its_settings_until_its_turn(observed: Observation) -> None:
+    assert not any(can_restart_now(cluster_state(observed), pod) for pod in observed.pods.values())
 
 
 def test_failures_of_an_injected_container_do_not_count_as_failed_starts() -> None:
-    seen = killed(restarts=3)
-    pod = replace(seen.pods[B], problem=Problem(Cause.INJECTED, "proxy exited with 1"))
-    assert steps_of(decide(having(seen, pod))) == set()
+    observed = killed(restarts=3)
+    pod = replace(observed.pods[B], problem=Problem(Cause.INJECTED, "proxy exited with 1"))
+    assert steps_of(decide(having(observed, pod))) == set()
 
 
 def test_new_settings_are_not_blamed_for_an_injected_container_that_is_not_ready() -> None:
@@ -413,9 +423,9 @@ def test_no_member_restarts_with_a_quota_below_the_size_of_the_database() -> Non
     assert decide(reporting(STABLE, B, db_size=2**40)).blocked == ()
 
 
-def unready(seen: Observation, *members: str) -> Observation:
-    """Return `seen` with Pods of these members that their kubelets report as not ready."""
-    return having(seen, *(replace(seen.pods[name], ready=False, etcd_ready=False) for name in members))
+def unready(observed: Observation, *members: str) -> Observation:
+    """Return `observed` with Pods of these members that their kubelets report as not ready."""
+    return having(observed, *(replace(observed.pods[name], ready=False, etcd_ready=False) for name in members))
 
 
 NONE_SERVES = unready(not_responding(CHANGED), A, B, C)
@@ -444,17 +454,17 @@ NOT_RESTARTED = {
 }
 
 
-@pytest.mark.parametrize("seen", NOT_RESTARTED.values(), ids=NOT_RESTARTED)
-def test_members_are_not_restarted_at_once_if_that_may_do_harm(seen: Observation) -> None:
-    assert steps_of(decide(seen)) == set()
+@pytest.mark.parametrize("observed", NOT_RESTARTED.values(), ids=NOT_RESTARTED)
+def test_members_are_not_restarted_at_once_if_that_may_do_harm(observed: Observation) -> None:
+    assert steps_of(decide(observed)) == set()
 
 
-def hidden(seen: Observation, *members: str, since: datetime = NOW - INJECTED_READY_WITHIN) -> Observation:
-    """Return `seen` with Pods of these members that an injected container keeps from being ready."""
+def hidden(observed: Observation, *members: str, since: datetime = NOW - INJECTED_READY_WITHIN) -> Observation:
+    """Return `observed` with Pods of these members that an injected container keeps from being ready."""
     words = "proxy exited with 1"
     return having(
-        seen,
-        *(replace(seen.pods[name], ready=False, not_ready_reason=words, not_ready_since=since) for name in members),
+        observed,
+        *(replace(observed.pods[name], ready=False, not_ready_reason=words, not_ready_since=since) for name in members),
     )
 
 
@@ -477,9 +487,9 @@ def test_an_injected_container_has_time_to_become_ready() -> None:
 
 
 def test_members_that_clients_cannot_reach_also_restart_one_at_a_time() -> None:
-    seen = hidden(CHANGED, A, B, C)
-    assert steps_of(restart_plan(seen)) == {f"patch Pod {A}"}
-    assert steps_of(restart_plan(hidden(having(seen, without_traffic(A)), A))) == {f"delete Pod {A}"}
+    observed = hidden(CHANGED, A, B, C)
+    assert steps_of(restart_plan(observed)) == {f"patch Pod {A}"}
+    assert steps_of(restart_plan(hidden(having(observed, without_traffic(A)), A))) == {f"delete Pod {A}"}
     starting = having(hidden(not_responding(CHANGED, A), B, C), RUNNING)
     assert (
         wait_message(restart_plan(starting)) == f"waiting for {A} to be ready before restarting {B}: resources changed"
@@ -487,8 +497,8 @@ def test_members_that_clients_cannot_reach_also_restart_one_at_a_time() -> None:
 
 
 def test_a_member_that_clients_cannot_reach_restarts_before_others() -> None:
-    seen = hidden(CHANGED, B)
-    assert steps_of(decide(seen)) == {f"patch Pod {B}"}
+    observed = hidden(CHANGED, B)
+    assert steps_of(decide(observed)) == {f"patch Pod {B}"}
     leader = hidden(having(CHANGED, without_traffic(C)), C)
     assert steps_of(restart_plan(leader)) == {f"move leader to {A}"}
 
@@ -509,22 +519,22 @@ MEMBERS_CHANGE: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", MEMBERS_CHANGE.values(), ids=MEMBERS_CHANGE)
-def test_no_member_restarts_while_the_membership_changes_or_is_unknown(seen: Observation) -> None:
-    assert restart(cluster_state(seen)) is None
+@pytest.mark.parametrize("observed", MEMBERS_CHANGE.values(), ids=MEMBERS_CHANGE)
+def test_no_member_restarts_while_the_membership_changes_or_is_unknown(observed: Observation) -> None:
+    assert restart(cluster_state(observed)) is None
 
 
 def test_a_member_that_is_ready_to_join_is_added_before_any_restart() -> None:
-    seen = with_joining(with_spec(STABLE, replicas=5, **CHANGE), D)
+    observed = with_joining(with_spec(STABLE, replicas=5, **CHANGE), D)
     ready = replace(
-        seen.pods[D], meta=replace(seen.pods[D].meta, annotations={APPLIED_SETTINGS: applied_settings(NEW)})
+        observed.pods[D], meta=replace(observed.pods[D].meta, annotations={APPLIED_SETTINGS: applied_settings(NEW)})
     )
-    assert restart(cluster_state(having(seen, ready))) is None
+    assert restart(cluster_state(having(observed, ready))) is None
 
 
 def test_a_joining_member_without_a_pod_does_not_delay_a_rolling_restart() -> None:
-    seen = with_joining(with_spec(STABLE, replicas=5, **CHANGE), D, ready=False)
-    assert steps_of(restart_plan(having(seen, without_traffic(A)))) == {f"delete Pod {A}"}
+    observed = with_joining(with_spec(STABLE, replicas=5, **CHANGE), D, ready=False)
+    assert steps_of(restart_plan(having(observed, without_traffic(A)))) == {f"delete Pod {A}"}
 
 
 @settings(derandomize=True, deadline=None, max_examples=150)
@@ -533,13 +543,17 @@ def test_no_restart_ever_leaves_fewer_healthy_voters_than_a_quorum(size: int, da
     names = MEMBERS[:size]
     some = st.sets(st.sampled_from(names), max_size=size)
     quiet, new, going, ending = (data.draw(some) for _ in range(4))
-    seen = with_spec(led_by(an_observation(Stage.STABLE, members=size), data.draw(st.sampled_from(names))), **CHANGE)
-    seen = not_responding(seen, *sorted(quiet)) if quiet and len(quiet) < quorum(size) else seen
+    observed = with_spec(
+        led_by(an_observation(Stage.STABLE, members=size), data.draw(st.sampled_from(names))), **CHANGE
+    )
+    observed = not_responding(observed, *sorted(quiet)) if quiet and len(quiet) < quorum(size) else observed
     for name in names:
         pod = a_pod(name, spec=NEW if name in new else None, voter=name not in going, deleting=name in ending)
-        seen = having(seen, replace(pod, traffic_stopped_at=NOW - LONG_TRAFFIC_STOP_DELAY if name in going else None))
-    plan = restart(cluster_state(seen))
-    serving = {name for name, view in seen.etcd.views.items() if view.healthy} - ending
+        observed = having(
+            observed, replace(pod, traffic_stopped_at=NOW - LONG_TRAFFIC_STOP_DELAY if name in going else None)
+        )
+    plan = restart(cluster_state(observed))
+    serving = {name for name, view in observed.etcd.views.items() if view.healthy} - ending
     for step in () if plan is None else plan.steps:
         match step:
             case Delete(target=target) if target.name in serving:

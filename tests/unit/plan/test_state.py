@@ -38,18 +38,18 @@ A, B, C, D = MEMBERS[:4]
 LISTED = tuple(a_member(name) for name in (A, B, C))
 
 
-def read(seen: Observation) -> Membership:
+def read(observed: Observation) -> Membership:
     """Return the membership, which must be known."""
-    found = read_membership(cluster_state(seen))
+    found = read_membership(cluster_state(observed))
     assert found is not None
     return found
 
 
 @pytest.mark.parametrize(
-    "seen", [not_responding(STABLE), an_observation(Stage.HEALTHY)], ids=["no member list", "not bootstrapped"]
+    "observed", [not_responding(STABLE), an_observation(Stage.HEALTHY)], ids=["no member list", "not bootstrapped"]
 )
-def test_membership_is_unknown_before_bootstrap_or_without_a_member_list(seen: Observation) -> None:
-    assert read_membership(cluster_state(seen)) is None
+def test_membership_is_unknown_before_bootstrap_or_without_a_member_list(observed: Observation) -> None:
+    assert read_membership(cluster_state(observed)) is None
 
 
 def test_voters_that_report_the_id_that_etcd_lists_are_healthy() -> None:
@@ -83,15 +83,15 @@ def test_a_voter_whose_reads_work_is_healthy_before_it_serves_clients() -> None:
 
 
 def test_the_metrics_port_does_not_count_if_a_member_responds_to_clients() -> None:
-    seen = reporting(STABLE, C, member_id=1)
-    views = {**seen.etcd.views, C: replace(seen.etcd.views[C], reads_ok=True)}
-    assert read(replace(seen, etcd=replace(seen.etcd, views=views))).in_quorum == {A, B}
+    observed = reporting(STABLE, C, member_id=1)
+    views = {**observed.etcd.views, C: replace(observed.etcd.views[C], reads_ok=True)}
+    assert read(replace(observed, etcd=replace(observed.etcd, views=views))).in_quorum == {A, B}
 
 
 def test_a_member_that_never_started_is_not_healthy_although_its_reads_work() -> None:
-    seen = not_serving_clients(listing(STABLE, *LISTED[:2], a_member(C, started=False)), C)
-    assert read(seen).in_quorum == {A, B}
-    assert not read(seen).reads_ok
+    observed = not_serving_clients(listing(STABLE, *LISTED[:2], a_member(C, started=False)), C)
+    assert read(observed).in_quorum == {A, B}
+    assert not read(observed).reads_ok
 
 
 def test_a_member_whose_reads_work_has_caught_up() -> None:
@@ -102,14 +102,14 @@ def test_a_member_whose_reads_work_has_caught_up() -> None:
 
 def test_a_member_that_reaches_no_quorum_is_not_healthy() -> None:
     alone = replace(STABLE.etcd.views[C], agreed=Unknown("no leader"))
-    seen = replace(STABLE, etcd=replace(STABLE.etcd, views={**STABLE.etcd.views, C: alone}))
-    assert read(seen).in_quorum == {A, B}
+    observed = replace(STABLE, etcd=replace(STABLE.etcd, views={**STABLE.etcd.views, C: alone}))
+    assert read(observed).in_quorum == {A, B}
 
 
 def test_a_member_that_does_not_report_its_id_is_not_healthy() -> None:
     mute = replace(STABLE.etcd.views[C], status=Unknown("no answer"))
-    seen = replace(STABLE, etcd=replace(STABLE.etcd, views={**STABLE.etcd.views, C: mute}))
-    assert read(seen).in_quorum == {A, B}
+    observed = replace(STABLE, etcd=replace(STABLE.etcd, views={**STABLE.etcd.views, C: mute}))
+    assert read(observed).in_quorum == {A, B}
 
 
 def test_a_member_that_reports_another_members_id_is_not_healthy() -> None:
@@ -170,8 +170,8 @@ def test_the_leader_is_unknown_while_no_voter_reports_itself_as_leader() -> None
 
 @pytest.mark.parametrize(("applied", "caught_up"), [(1000, True), (900, True), (899, False), (0, False)])
 def test_a_member_has_caught_up_with_nine_tenths_of_the_leaders_log(applied: int, *, caught_up: bool) -> None:
-    seen = reporting(reporting(STABLE, A, raft_applied_index=1000), B, raft_applied_index=applied)
-    assert read(seen).caught_up(B) is caught_up
+    observed = reporting(reporting(STABLE, A, raft_applied_index=1000), B, raft_applied_index=applied)
+    assert read(observed).caught_up(B) is caught_up
 
 
 def test_a_member_that_does_not_respond_has_not_caught_up() -> None:

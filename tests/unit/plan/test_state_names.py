@@ -33,8 +33,8 @@ def test_a_member_name_is_the_cluster_name_with_a_random_suffix() -> None:
 
 
 def test_other_entropy_gives_other_names() -> None:
-    seen = an_observation(Stage.EMPTY)
-    first, second = (decide(seen, entropy=bytes([seed] * 16)).record.voters for seed in (1, 2))
+    observed = an_observation(Stage.EMPTY)
+    first, second = (decide(observed, entropy=bytes([seed] * 16)).record.voters for seed in (1, 2))
     assert set(first).isdisjoint(second)
 
 
@@ -59,8 +59,8 @@ def test_a_new_size_before_bootstrap_replaces_the_names_of_all_members(before: i
 
 
 def test_a_second_change_of_size_cleans_up_the_members_of_both_earlier_attempts() -> None:
-    seen = with_record(an_observation(Stage.EMPTY), voters=MEMBERS[:3], pending_cleanup=_given_up(MEMBERS[3]))
-    plan = decide(with_spec(seen, replicas=1))
+    observed = with_record(an_observation(Stage.EMPTY), voters=MEMBERS[:3], pending_cleanup=_given_up(MEMBERS[3]))
+    plan = decide(with_spec(observed, replicas=1))
     assert plan.record.pending_cleanup == _given_up(MEMBERS[3], *MEMBERS[:3])
 
 
@@ -93,28 +93,28 @@ def test_nothing_is_deleted_twice() -> None:
 
 
 def test_the_record_forgets_a_pending_cleanup_if_no_objects_exist() -> None:
-    seen = an_observation(Stage.EMPTY)
-    version, cleanup = seen.cluster.spec.version, _given_up(*MEMBERS[:3])
-    seen = with_record(seen, voters=MEMBERS[3:6], pending_cleanup=cleanup, target_version=version)
-    assert decide(seen).record == MembershipRecord(voters=MEMBERS[3:6], target_version=version)
+    observed = an_observation(Stage.EMPTY)
+    version, cleanup = observed.cluster.spec.version, _given_up(*MEMBERS[:3])
+    observed = with_record(observed, voters=MEMBERS[3:6], pending_cleanup=cleanup, target_version=version)
+    assert decide(observed).record == MembershipRecord(voters=MEMBERS[3:6], target_version=version)
 
 
 def test_a_cleanup_stays_recorded_until_the_last_object_is_gone() -> None:
-    seen = without(GIVEN_UP, Kind.POD)
+    observed = without(GIVEN_UP, Kind.POD)
     for kind in (Kind.CLAIM, Kind.SECRET, Kind.SERVICE):
-        assert decide(seen).record.pending_cleanup == _given_up(*MEMBERS[:3])
-        seen = without(seen, kind)
-    assert decide(seen).record.pending_cleanup == ()
+        assert decide(observed).record.pending_cleanup == _given_up(*MEMBERS[:3])
+        observed = without(observed, kind)
+    assert decide(observed).record.pending_cleanup == ()
 
 
 def test_the_claim_of_an_unrecorded_member_is_not_deleted() -> None:
-    seen = having(an_observation(Stage.OBJECTS_CREATED), a_claim(MEMBERS[5]))
-    assert deletions(decide(seen)) == set()
+    observed = having(an_observation(Stage.OBJECTS_CREATED), a_claim(MEMBERS[5]))
+    assert deletions(decide(observed)) == set()
 
 
 def test_a_new_bootstrap_does_not_wait_for_terminating_pods_of_the_previous_one() -> None:
-    seen = with_record(
+    observed = with_record(
         an_observation(Stage.STARTED, members=1), voters=MEMBERS[1:4], pending_cleanup=_given_up(MEMBERS[0])
     )
-    seen = having(with_spec(seen, replicas=3), a_pod(MEMBERS[0], deleting=True))
-    assert f"create PersistentVolumeClaim {MEMBERS[1]}" in steps_of(decide(seen))
+    observed = having(with_spec(observed, replicas=3), a_pod(MEMBERS[0], deleting=True))
+    assert f"create PersistentVolumeClaim {MEMBERS[1]}" in steps_of(decide(observed))

@@ -49,16 +49,16 @@ LISTED = tuple(a_member(name) for name in (A, B, C))
 
 def running(*versions: str, accepted: str, asked: str) -> Observation:
     """Return three members that run these versions, where `accepted` is recorded and `asked` is requested."""
-    seen = with_spec(with_record(STABLE, target_version=accepted), version=asked)
+    observed = with_spec(with_record(STABLE, target_version=accepted), version=asked)
     for name, version in zip((A, B, C), versions, strict=True):
-        seen = reporting(seen, name, version=version)
-    return seen
+        observed = reporting(observed, name, version=version)
+    return observed
 
 
-def accepted(seen: Observation) -> str | None:
+def accepted(observed: Observation) -> str | None:
     """Return the recorded version after this reconcile."""
-    plan = set_version(cluster_state(seen))
-    return seen.cluster.record.target_version if plan is None else plan.record.target_version
+    plan = set_version(cluster_state(observed))
+    return observed.cluster.record.target_version if plan is None else plan.record.target_version
 
 
 def all_run(version: str, *, asked: str) -> Observation:
@@ -91,11 +91,11 @@ ACCEPTED: dict[str, Observation] = {
 }
 
 
-@pytest.mark.parametrize("seen", ACCEPTED.values(), ids=ACCEPTED)
-def test_a_version_with_a_safe_way_is_recorded_before_any_step_runs(seen: Observation) -> None:
-    plan = set_version(cluster_state(seen))
+@pytest.mark.parametrize("observed", ACCEPTED.values(), ids=ACCEPTED)
+def test_a_version_with_a_safe_way_is_recorded_before_any_step_runs(observed: Observation) -> None:
+    plan = set_version(cluster_state(observed))
     assert plan is not None
-    assert plan.record.target_version == seen.cluster.spec.version
+    assert plan.record.target_version == observed.cluster.spec.version
     assert (plan.steps, plan.requeue_after) == ((), 0)
 
 
@@ -173,24 +173,24 @@ REJECTED: dict[str, tuple[Observation, str]] = {
 }
 
 
-@pytest.mark.parametrize("seen", [seen for seen, _ in REJECTED.values()], ids=REJECTED)
-def test_members_keep_their_version_while_there_is_no_safe_way_to_the_requested_one(seen: Observation) -> None:
-    assert set_version(cluster_state(seen)) is None
-    assert cluster_state(seen).spec.version == seen.cluster.record.target_version
+@pytest.mark.parametrize("observed", [observed for observed, _ in REJECTED.values()], ids=REJECTED)
+def test_members_keep_their_version_while_there_is_no_safe_way_to_the_requested_one(observed: Observation) -> None:
+    assert set_version(cluster_state(observed)) is None
+    assert cluster_state(observed).spec.version == observed.cluster.record.target_version
 
 
-@pytest.mark.parametrize(("seen", "words"), list(REJECTED.values())[:12], ids=list(REJECTED)[:12])
-def test_the_status_says_why_a_version_is_rejected_and_what_to_write(seen: Observation, words: str) -> None:
-    reported = [block for block in decide(seen).blocked if block.reason is BlockReason.VERSION_REJECTED]
-    assert [block.action for block in reported] == [f"run etcd {seen.cluster.spec.version}"]
-    assert [block.message for block in reported] == [f"still on etcd {seen.cluster.record.target_version}: {words}"]
+@pytest.mark.parametrize(("observed", "words"), list(REJECTED.values())[:12], ids=list(REJECTED)[:12])
+def test_the_status_says_why_a_version_is_rejected_and_what_to_write(observed: Observation, words: str) -> None:
+    reported = [block for block in decide(observed).blocked if block.reason is BlockReason.VERSION_REJECTED]
+    assert [block.action for block in reported] == [f"run etcd {observed.cluster.spec.version}"]
+    assert [block.message for block in reported] == [f"still on etcd {observed.cluster.record.target_version}: {words}"]
 
 
-def writing_snapshots(seen: Observation, *members: str) -> Observation:
-    """Return `seen` while members write snapshots. The Pods of `members` already make them do so."""
-    seen = with_record(seen, force_snapshots=True)
-    made = cluster_state(seen).spec
-    return having(seen, *(a_pod(member, spec=made, voter=True) for member in members))
+def writing_snapshots(observed: Observation, *members: str) -> Observation:
+    """Return `observed` while members write snapshots. The Pods of `members` already make them do so."""
+    observed = with_record(observed, force_snapshots=True)
+    made = cluster_state(observed).spec
+    return having(observed, *(a_pod(member, spec=made, voter=True) for member in members))
 
 
 TO_3_7 = all_run("3.6.16", asked="3.7.3")
@@ -207,9 +207,9 @@ def test_before_3_7_members_write_snapshots_if_their_logs_may_have_entries_of_3_
 
 def test_a_flag_of_the_requested_version_is_left_out_until_that_version_is_recorded() -> None:
     flags = {"warning-apply-duration": "1s", "max-txn-ops": "9"}
-    seen = with_spec(with_record(STABLE, target_version="3.5.35"), version="3.6.16", etcd={"extraArgs": flags})
-    assert cluster_state(seen).spec.etcd.extra_args == {"max-txn-ops": "9"}
-    assert cluster_state(with_record(seen, target_version="3.6.16")).spec.etcd.extra_args == flags
+    observed = with_spec(with_record(STABLE, target_version="3.5.35"), version="3.6.16", etcd={"extraArgs": flags})
+    assert cluster_state(observed).spec.etcd.extra_args == {"max-txn-ops": "9"}
+    assert cluster_state(with_record(observed, target_version="3.6.16")).spec.etcd.extra_args == flags
 
 
 def test_a_cluster_that_started_with_3_6_needs_no_snapshots_before_3_7() -> None:
@@ -244,11 +244,11 @@ def test_3_7_is_recorded_when_every_member_has_written_a_snapshot() -> None:
 
 
 def test_members_stop_writing_snapshots_if_the_running_version_is_requested_again() -> None:
-    seen = with_spec(writing_snapshots(OLD_LOG, A), version="3.6.16")
-    plan = set_version(cluster_state(seen))
+    observed = with_spec(writing_snapshots(OLD_LOG, A), version="3.6.16")
+    plan = set_version(cluster_state(observed))
     assert plan is not None
-    assert plan.record == replace(seen.cluster.record, force_snapshots=False)
-    assert set_version(cluster_state(with_record(seen, force_snapshots=False))) is None
+    assert plan.record == replace(observed.cluster.record, force_snapshots=False)
+    assert set_version(cluster_state(with_record(observed, force_snapshots=False))) is None
 
 
 def test_members_do_not_start_to_write_snapshots_while_one_is_down() -> None:
@@ -265,12 +265,12 @@ def test_the_oldest_log_version_is_the_lowest_version_that_ever_ran() -> None:
 DOWN = all_run("3.7.3", asked="3.6.16")
 
 
-def converting(seen: Observation, *stored: str, job: str = "3.6.0") -> Observation:
-    """Return `seen` while etcd converts data for the version `job`. The members in `stored` have finished."""
+def converting(observed: Observation, *stored: str, job: str = "3.6.0") -> Observation:
+    """Return `observed` while etcd converts data for the version `job`. The members in `stored` have finished."""
     for name in (A, B, C):
         version = job if name in stored else "3.7.0"
-        seen = reporting(seen, name, downgrade_to=job, storage_version=version)
-    return seen
+        observed = reporting(observed, name, downgrade_to=job, storage_version=version)
+    return observed
 
 
 def test_before_a_downgrade_the_leader_is_asked_to_let_members_convert_their_data() -> None:
@@ -283,40 +283,40 @@ def test_before_a_downgrade_the_leader_is_asked_to_let_members_convert_their_dat
 
 @pytest.mark.parametrize("stored", [(), (A, C)], ids=["none", "two of three"])
 def test_a_downgrade_waits_until_all_members_have_converted_their_data(stored: tuple[str, ...]) -> None:
-    seen = converting(DOWN, *stored)
-    assert set_version(cluster_state(seen)) is None
-    plan = prepare_downgrade(cluster_state(seen))
+    observed = converting(DOWN, *stored)
+    assert set_version(cluster_state(observed)) is None
+    plan = prepare_downgrade(cluster_state(observed))
     assert plan is not None
     waiting = ", ".join(name for name in (A, B, C) if name not in stored)
     assert (plan.steps, plan.message) == ((), f"waiting for {waiting} to convert their data for etcd 3.6")
 
 
 def test_a_downgrade_is_recorded_when_all_members_have_converted_their_data() -> None:
-    seen = converting(DOWN, A, B, C)
-    assert prepare_downgrade(cluster_state(seen)) is None
-    plan = set_version(cluster_state(seen))
+    observed = converting(DOWN, A, B, C)
+    assert prepare_downgrade(cluster_state(observed)) is None
+    plan = set_version(cluster_state(observed))
     assert plan is not None
     assert (plan.record.target_version, plan.record.oldest_log_version) == ("3.6.16", "3.6.16")
 
 
 def test_converted_data_counts_only_while_the_downgrade_is_enabled_in_etcd() -> None:
-    seen = converting(DOWN, A, B, C)
+    observed = converting(DOWN, A, B, C)
     for name in (A, B, C):
-        seen = reporting(seen, name, downgrade_to="")
-    assert set_version(cluster_state(seen)) is None
+        observed = reporting(observed, name, downgrade_to="")
+    assert set_version(cluster_state(observed)) is None
 
 
 def test_a_conversion_is_cancelled_if_there_is_no_way_to_the_requested_version() -> None:
-    seen = with_spec(converting(all_run("3.7.3", asked="3.7.3"), A), version="3.6.9")
-    plan = prepare_downgrade(cluster_state(seen))
+    observed = with_spec(converting(all_run("3.7.3", asked="3.7.3"), A), version="3.6.9")
+    plan = prepare_downgrade(cluster_state(observed))
     assert plan is not None
     why = "etcd 3.6.9 is requested: data needn't be converted for etcd 3.6 any more"
     assert plan.steps == (Downgrade(A, None, why),)
 
 
 def test_a_conversion_for_another_version_is_cancelled_first() -> None:
-    seen = converting(all_run("3.7.3", asked="3.6.16"), A, job="3.5.0")
-    plan = prepare_downgrade(cluster_state(seen))
+    observed = converting(all_run("3.7.3", asked="3.6.16"), A, job="3.5.0")
+    plan = prepare_downgrade(cluster_state(observed))
     assert plan is not None
     assert [(type(step), getattr(step, "version", "")) for step in plan.steps] == [(Downgrade, None)]
 
@@ -341,22 +341,22 @@ def test_no_member_restarts_while_etcd_converts_its_data() -> None:
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         converting(all_run("3.7.3", asked="3.7.3"), A),
         converting(running("3.6.16", "3.7.3", "3.7.3", accepted="3.7.3", asked="3.7.3"), A, B, C),
     ],
     ids=["no member runs 3.6 yet", "a member runs 3.6"],
 )
-def test_a_conversion_that_is_no_longer_requested_is_cancelled(seen: Observation) -> None:
-    plan = prepare_downgrade(cluster_state(seen))
+def test_a_conversion_that_is_no_longer_requested_is_cancelled(observed: Observation) -> None:
+    plan = prepare_downgrade(cluster_state(observed))
     assert plan is not None
     why = "etcd 3.7.3 is requested: data needn't be converted for etcd 3.6 any more"
     assert plan.steps == (Downgrade(A, None, why),)
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         converting(running("3.6.16", "3.7.3", "3.7.3", accepted="3.6.16", asked="3.6.16"), A, B, C),
         converting(running("3.6.16", "3.7.3", "3.7.3", accepted="3.6.16", asked="3.7.3"), A, B, C),
@@ -374,18 +374,18 @@ def test_a_conversion_that_is_no_longer_requested_is_cancelled(seen: Observation
         "upgrade",
     ],
 )
-def test_etcd_is_not_asked_to_start_or_cancel_a_conversion_without_need(seen: Observation) -> None:
-    assert prepare_downgrade(cluster_state(seen)) is None
+def test_etcd_is_not_asked_to_start_or_cancel_a_conversion_without_need(observed: Observation) -> None:
+    assert prepare_downgrade(cluster_state(observed)) is None
 
 
 def test_a_downgrade_can_be_reverted_while_a_member_runs_the_higher_version() -> None:
-    seen = converting(running("3.6.16", "3.7.3", "3.7.3", accepted="3.6.16", asked="3.7.3"), A, B, C)
-    assert accepted(with_record(seen, oldest_log_version="3.6.16")) == "3.7.3"
+    observed = converting(running("3.6.16", "3.7.3", "3.7.3", accepted="3.6.16", asked="3.7.3"), A, B, C)
+    assert accepted(with_record(observed, oldest_log_version="3.6.16")) == "3.7.3"
 
 
 def test_logs_may_still_have_entries_of_3_5_while_a_member_does_not_serve() -> None:
-    seen = not_responding(with_record(all_run("3.7.2", asked="3.7.3"), oldest_log_version="3.5.35"), C)
-    plan = set_version(cluster_state(seen))
+    observed = not_responding(with_record(all_run("3.7.2", asked="3.7.3"), oldest_log_version="3.5.35"), C)
+    plan = set_version(cluster_state(observed))
     assert plan is not None
     assert (plan.record.target_version, plan.record.oldest_log_version) == ("3.7.3", "3.5.35")
 
@@ -405,9 +405,9 @@ BACK: dict[str, tuple[str, bool]] = {
 
 @pytest.mark.parametrize(("asked", "possible"), BACK.values(), ids=BACK)
 def test_without_a_quorum_only_the_way_back_and_other_releases_are_possible(asked: str, *, possible: bool) -> None:
-    seen = with_spec(not_responding(HALF_UPGRADED), version=asked)
-    assert accepted(seen) == (asked if possible else "3.6.16")
-    reported = [block.message for block in decide(seen).blocked if block.reason is BlockReason.VERSION_REJECTED]
+    observed = with_spec(not_responding(HALF_UPGRADED), version=asked)
+    assert accepted(observed) == (asked if possible else "3.6.16")
+    reported = [block.message for block in decide(observed).blocked if block.reason is BlockReason.VERSION_REJECTED]
     words = "there is no quorum: until there is one, only 3.5.35 or another release of etcd 3.6 can be requested"
     assert reported == ([] if possible else [f"still on etcd 3.6.16: {words}"])
 
@@ -418,8 +418,8 @@ def test_without_a_quorum_another_release_is_accepted_and_a_new_minor_version_is
 
 
 def test_another_release_is_accepted_although_the_first_upgraded_member_does_not_start() -> None:
-    seen = not_responding(running("3.7.3", "3.6.16", "3.6.16", accepted="3.7.3", asked="3.7.2"), A)
-    assert accepted(with_record(seen, oldest_log_version="3.6.16")) == "3.7.2"
+    observed = not_responding(running("3.7.3", "3.6.16", "3.6.16", accepted="3.7.3", asked="3.7.2"), A)
+    assert accepted(with_record(observed, oldest_log_version="3.6.16")) == "3.7.2"
 
 
 @pytest.mark.parametrize(
@@ -460,7 +460,7 @@ def test_a_version_that_no_member_runs_yet_is_dropped_if_a_third_one_is_requeste
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         lambda: not_responding(all_as("3.5.35", accepted="3.6.16", asked="3.7.3"), C),
         lambda: running("3.6.16", "3.5.35", "3.5.35", accepted="3.6.16", asked="3.7.3"),
@@ -468,8 +468,8 @@ def test_a_version_that_no_member_runs_yet_is_dropped_if_a_third_one_is_requeste
     ],
     ids=["a member may run it", "a member runs it", "another release of it is requested"],
 )
-def test_a_recorded_version_is_not_dropped_for_a_third_one_without_need(seen: Callable[[], Observation]) -> None:
-    assert accepted(seen()) != "3.5.35"
+def test_a_recorded_version_is_not_dropped_for_a_third_one_without_need(observed: Callable[[], Observation]) -> None:
+    assert accepted(observed()) != "3.5.35"
 
 
 def all_as(version: str, *, accepted: str, asked: str) -> Observation:
@@ -484,7 +484,7 @@ def test_a_lower_version_with_which_a_member_does_not_start_is_dropped_too() -> 
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         not_responding(UNUSED, C),
         having(not_responding(UNUSED, C), replace(CRASHING, etcd_just_exited=True)),
@@ -502,8 +502,8 @@ def test_a_lower_version_with_which_a_member_does_not_start_is_dropped_too() -> 
         "data was converted for it",
     ],
 )
-def test_a_lower_version_is_kept_while_a_member_or_its_data_may_need_it(seen: Observation) -> None:
-    assert set_version(cluster_state(seen)) is None
+def test_a_lower_version_is_kept_while_a_member_or_its_data_may_need_it(observed: Observation) -> None:
+    assert set_version(cluster_state(observed)) is None
 
 
 def test_a_record_without_a_version_gets_the_running_one_and_not_the_requested_one() -> None:
@@ -516,12 +516,12 @@ def test_a_record_without_a_version_gets_the_running_one_and_not_the_requested_o
 
 
 def test_before_bootstrap_any_version_is_accepted() -> None:
-    seen = with_spec(with_record(an_observation(Stage.STARTED), target_version="3.5.35"), version="3.7.3")
-    assert accepted(seen) == "3.7.3"
-    unwritten = set_version(cluster_state(seen))
+    observed = with_spec(with_record(an_observation(Stage.STARTED), target_version="3.5.35"), version="3.7.3")
+    assert accepted(observed) == "3.7.3"
+    unwritten = set_version(cluster_state(observed))
     assert unwritten is not None
     assert unwritten.record.oldest_log_version == "3.7.3"
-    written = set_version(cluster_state(with_record(seen, oldest_log_version="3.5.35")))
+    written = set_version(cluster_state(with_record(observed, oldest_log_version="3.5.35")))
     assert written is not None
     assert written.record.oldest_log_version == "3.5.35"
 
@@ -536,8 +536,8 @@ def test_a_record_without_a_version_gets_one_if_members_run_the_requested_versio
 
 
 def test_a_recreated_pod_runs_the_recorded_version_and_not_the_requested_one() -> None:
-    seen = without(not_responding(all_run("3.5.31", asked="3.6.16"), C), Kind.POD, C)
-    plan = ensure_pods(cluster_state(seen))
+    observed = without(not_responding(all_run("3.5.31", asked="3.6.16"), C), Kind.POD, C)
+    plan = ensure_pods(cluster_state(observed))
     assert plan is not None
     (container,) = created_body(plan, "Pod", C)["spec"]["containers"]
     assert container["image"].endswith(":v3.5.31")
@@ -563,7 +563,7 @@ def test_the_previous_version_is_forgotten_when_all_members_run_the_new_minor_ve
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         HALF_UPGRADED,
         not_responding(with_record(all_run("3.6.16", asked="3.6.16"), previous_version="3.5.35"), MEMBERS[0]),
@@ -571,6 +571,6 @@ def test_the_previous_version_is_forgotten_when_all_members_run_the_new_minor_ve
     ],
     ids=["a member runs it", "a member does not respond", "it is a release of the same minor version"],
 )
-def test_the_previous_version_is_kept_while_a_member_may_run_it(seen: Observation) -> None:
-    plan = set_version(cluster_state(seen))
-    assert plan is None or plan.record.previous_version == seen.cluster.record.previous_version
+def test_the_previous_version_is_kept_while_a_member_may_run_it(observed: Observation) -> None:
+    plan = set_version(cluster_state(observed))
+    assert plan is None or plan.record.previous_version == observed.cluster.record.previous_version

@@ -48,15 +48,15 @@ EXPANDS, FIXED = {"standard": True}, {"standard": False}
 
 
 def asked(
-    change: dict[str, Any], *, classes: Mapping[str, bool] | Unknown = FIXED, seen: Observation = STABLE
+    change: dict[str, Any], *, classes: Mapping[str, bool] | Unknown = FIXED, observed: Observation = STABLE
 ) -> Observation:
-    """Return `seen` with changed storage settings in the spec."""
-    return replace(with_spec(seen, **change), classes=classes)
+    """Return `observed` with changed storage settings in the spec."""
+    return replace(with_spec(observed, **change), classes=classes)
 
 
-def grown(seen: Observation, *members: str) -> Observation:
-    """Return `seen` after the volumes of `members` were expanded."""
-    return having(seen, *(a_claim(member, size="16Gi") for member in members))
+def grown(observed: Observation, *members: str) -> Observation:
+    """Return `observed` after the volumes of `members` were expanded."""
+    return having(observed, *(a_claim(member, size="16Gi") for member in members))
 
 
 def test_nothing_is_done_if_every_volume_is_as_specified() -> None:
@@ -108,7 +108,7 @@ def test_a_new_size_changes_the_quota_of_a_member_only_once_its_claim_has_it() -
 
 def test_a_volume_never_shrinks_and_is_not_expanded_before_bootstrap_or_while_deleted() -> None:
     assert expand_volumes(cluster_state(asked({"storage": {"size": "4Gi"}}, classes=EXPANDS))) is None
-    assert expand_volumes(cluster_state(asked(LARGER, classes=EXPANDS, seen=an_observation(Stage.STARTED)))) is None
+    assert expand_volumes(cluster_state(asked(LARGER, classes=EXPANDS, observed=an_observation(Stage.STARTED)))) is None
     terminating = having(asked(LARGER, classes=EXPANDS), a_claim(A, deleting=True))
     plan = expand_volumes(cluster_state(terminating))
     assert plan is not None
@@ -156,9 +156,9 @@ def test_if_storage_classes_cannot_be_read_volumes_are_expanded_unless_replace_i
 
 
 def test_with_replace_a_volume_is_still_expanded_if_possible() -> None:
-    seen = asked(REPLACING, classes=EXPANDS)
-    assert select_members(cluster_state(seen)) is None
-    assert expand_volumes(cluster_state(seen)) is not None
+    observed = asked(REPLACING, classes=EXPANDS)
+    assert select_members(cluster_state(observed)) is None
+    assert expand_volumes(cluster_state(observed)) is not None
 
 
 @pytest.mark.parametrize("change", [REPLACING, OTHER_CLASS_REPLACING], ids=["too small", "of another StorageClass"])
@@ -172,8 +172,8 @@ def test_a_member_with_a_new_volume_joins_before_one_with_an_old_volume_is_remov
 
 def with_four(change: dict[str, Any]) -> Observation:
     """Return the cluster after D, the first member with a new volume, has become a voter."""
-    seen = asked(change, seen=led_by(an_observation(Stage.STABLE, members=4), C))
-    return having(seen, a_claim(D, size="16Gi", class_name="fast"))
+    observed = asked(change, observed=led_by(an_observation(Stage.STABLE, members=4), C))
+    return having(observed, a_claim(D, size="16Gi", class_name="fast"))
 
 
 def test_when_the_new_member_votes_an_old_one_is_removed_and_the_next_one_joins() -> None:
@@ -188,16 +188,16 @@ def test_when_the_new_member_votes_an_old_one_is_removed_and_the_next_one_joins(
 
 def test_the_old_member_is_not_stopped_before_proxies_know_the_new_one() -> None:
     leaving = Removal(A, RemovalCause.SCALE_DOWN, "its volume has 8Gi, and 16Gi is requested")
-    seen = with_record(with_four(REPLACING), removing=leaving)
-    waiting = having(seen, replace(a_pod(A), traffic_stopped_at=NOW - LONG_TRAFFIC_STOP_DELAY / 2))
+    observed = with_record(with_four(REPLACING), removing=leaving)
+    waiting = having(observed, replace(a_pod(A), traffic_stopped_at=NOW - LONG_TRAFFIC_STOP_DELAY / 2))
     assert wait_message(next_change(waiting)) == f"waiting until clients stop using {A}"
-    ready = having(seen, replace(a_pod(A), traffic_stopped_at=NOW - LONG_TRAFFIC_STOP_DELAY))
+    ready = having(observed, replace(a_pod(A), traffic_stopped_at=NOW - LONG_TRAFFIC_STOP_DELAY))
     assert steps_of(next_change(ready)) == {f"delete Pod {A}"}
 
 
 def test_no_further_member_joins_when_the_last_old_volume_is_replaced() -> None:
-    seen = having(with_four(REPLACING), a_claim(B, size="16Gi"), a_claim(C, size="16Gi"))
-    plan = select_members(cluster_state(seen))
+    observed = having(with_four(REPLACING), a_claim(B, size="16Gi"), a_claim(C, size="16Gi"))
+    plan = select_members(cluster_state(observed))
     assert plan is not None
     assert plan.record.removing is not None
     assert (plan.record.removing.member, plan.record.joining) == (A, ())
@@ -216,20 +216,20 @@ def test_reverting_the_change_restores_the_requested_number_of_members() -> None
 
 def test_no_member_is_replaced_for_its_volume_while_a_lost_one_is_replaced() -> None:
     lost = Removal(C, RemovalCause.DATA_LOST, "gone")
-    seen = with_record(losing(asked(REPLACING), C), removing=lost)
-    plan = select_members(cluster_state(seen))
+    observed = with_record(losing(asked(REPLACING), C), removing=lost)
+    plan = select_members(cluster_state(observed))
     assert plan is not None
     assert len(plan.record.joining) == 1
 
 
 def test_a_joining_member_that_waits_for_an_outdated_claim_is_given_up() -> None:
     five = with_spec(STABLE, replicas=5)
-    seen = having(
+    observed = having(
         with_joining(five, D, E, ready=False),
         replace(a_claim(D, size="900Gi", problem=WAITING), bound=False),
         a_pod(D, running=False, problem=WAITING),
     )
-    plan = select_members(cluster_state(seen))
+    plan = select_members(cluster_state(observed))
     assert plan is not None
     assert D not in plan.record.joining
     assert (E in plan.record.joining, len(plan.record.joining)) == (True, 2)
@@ -237,23 +237,25 @@ def test_a_joining_member_that_waits_for_an_outdated_claim_is_given_up() -> None
 
 def test_a_joining_member_that_has_its_volume_is_not_given_up_for_another_problem() -> None:
     image = Problem(Cause.IMAGE, "not found")
-    seen = with_joining(with_spec(STABLE, replicas=5), D, E, ready=False)
-    plan = select_members(cluster_state(having(seen, a_claim(D, size="900Gi"), a_pod(D, running=False, problem=image))))
+    observed = with_joining(with_spec(STABLE, replicas=5), D, E, ready=False)
+    plan = select_members(
+        cluster_state(having(observed, a_claim(D, size="900Gi"), a_pod(D, running=False, problem=image)))
+    )
     assert plan is None
 
 
 @pytest.mark.parametrize("size", ["8Gi", "900Gi"])
 def test_before_bootstrap_members_that_wait_for_outdated_claims_are_given_up(size: str) -> None:
-    seen = an_observation(Stage.STARTED)
+    observed = an_observation(Stage.STARTED)
     stuck = replace(a_claim(A, size=size, problem=WAITING), bound=False, capacity=None)
-    plan = decide(having(seen, stuck))
+    plan = decide(having(observed, stuck))
     assert (set(plan.record.voters) == {A, B, C}) is (size == "8Gi")
 
 
 def test_an_outdated_claim_that_was_just_created_gets_time() -> None:
-    seen = an_observation(Stage.STARTED)
+    observed = an_observation(Stage.STARTED)
     fresh = replace(a_claim(A, size="900Gi"), bound=False, capacity=None)
-    assert decide(having(seen, fresh)).record == seen.cluster.record
+    assert decide(having(observed, fresh)).record == observed.cluster.record
 
 
 def test_a_new_voter_is_not_removed_because_it_does_not_respond_for_a_moment() -> None:
@@ -277,19 +279,19 @@ FULL = Problem(Cause.CRASHING, "etcd exited with 1: no space left on device")
 
 
 def test_with_replace_a_member_with_a_full_disk_is_replaced_like_a_lost_one() -> None:
-    seen = having(not_responding(asked(REPLACING), C), a_pod(C, problem=FULL))
-    plan = select_members(cluster_state(seen))
+    observed = having(not_responding(asked(REPLACING), C), a_pod(C, problem=FULL))
+    plan = select_members(cluster_state(observed))
     assert plan is not None
     leaving = plan.record.removing
     assert leaving is not None
     assert (leaving.member, leaving.cause, len(plan.record.joining)) == (C, RemovalCause.VOLUME_CHANGE, 1)
-    chosen = with_joining(with_record(seen, removing=leaving), D)
+    chosen = with_joining(with_record(observed, removing=leaving), D)
     assert select_members(cluster_state(chosen)) is None
     assert "remove" in " ".join(steps_of(decide(chosen)))
 
 
 @pytest.mark.parametrize(
-    "seen",
+    "observed",
     [
         having(not_responding(asked(LARGER), C), a_pod(C, problem=FULL)),
         not_responding(asked(REPLACING), C),
@@ -298,8 +300,8 @@ def test_with_replace_a_member_with_a_full_disk_is_replaced_like_a_lost_one() ->
     ],
     ids=["without resize: Replace", "no known problem", "no quorum would remain", "it serves all the same"],
 )
-def test_a_member_is_not_replaced_like_a_lost_one_without_need(seen: Observation) -> None:
-    plan = select_members(cluster_state(seen))
+def test_a_member_is_not_replaced_like_a_lost_one_without_need(observed: Observation) -> None:
+    plan = select_members(cluster_state(observed))
     assert plan is None or plan.record.removing is None
 
 
@@ -312,8 +314,8 @@ def test_a_member_that_runs_again_is_not_replaced_like_a_lost_one() -> None:
 
 def test_an_initial_member_that_never_got_its_volume_is_replaced() -> None:
     claim = replace(a_claim(C, size="900Gi", problem=WAITING), bound=False)
-    seen = having(not_responding(STABLE, C), claim, a_pod(C, running=False, problem=WAITING))
-    plan = select_members(cluster_state(seen))
+    observed = having(not_responding(STABLE, C), claim, a_pod(C, running=False, problem=WAITING))
+    plan = select_members(cluster_state(observed))
     assert plan is not None
     assert plan.record.removing is not None
     assert plan.record.removing.message == f"{C} waits for a volume that is no longer requested"
@@ -327,9 +329,9 @@ def test_a_claim_without_a_volume_is_not_expanded() -> None:
 
 
 def test_a_volume_that_is_larger_than_its_claim_counts_with_its_real_size() -> None:
-    seen = having(asked(REPLACING), *(a_claim(name, capacity="100Gi") for name in (A, B, C)))
-    assert select_members(cluster_state(seen)) is None
-    assert expand_volumes(cluster_state(seen)) is None
+    observed = having(asked(REPLACING), *(a_claim(name, capacity="100Gi") for name in (A, B, C)))
+    assert select_members(cluster_state(observed)) is None
+    assert expand_volumes(cluster_state(observed)) is None
 
 
 def test_a_claim_size_that_the_volume_never_reached_can_be_reduced() -> None:

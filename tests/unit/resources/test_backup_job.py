@@ -31,7 +31,7 @@ def job(store: Json = FULL, *, scheduled: bool = True, test: bool = True, tls: s
     """Return the Job of a backup. `settings` are those of spec.backup."""
     cluster = with_spec(an_observation(Stage.STABLE), backup=backup_settings(**settings), tls={"client": tls}).cluster
     assert cluster.spec.backup is not None
-    seen = BackupObservation(
+    observed = BackupObservation(
         backup=SCHEDULED if scheduled else a_backup("before-migration"),
         namespace="shop",
         generation=1,
@@ -40,7 +40,7 @@ def job(store: Json = FULL, *, scheduled: bool = True, test: bool = True, tls: s
         at=NOW,
         cluster_spec={"replicas": 3},
     )
-    return backup_job(seen, cluster, cluster.spec.backup, StoreSpec.parse(store), START_CHECK)
+    return backup_job(observed, cluster, cluster.spec.backup, StoreSpec.parse(store), START_CHECK)
 
 
 def pod(body: Json) -> Json:

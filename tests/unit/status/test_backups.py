@@ -34,7 +34,7 @@ def hibernated(*backups: Backup) -> Observation:
     return replace(with_spec(STABLE, backup=backup_settings(), replicas=0), backups=backups)
 
 
-def seen(*backups: Backup, **settings: Any) -> Observation:
+def observed(*backups: Backup, **settings: Any) -> Observation:
     """Return a healthy cluster with an hourly schedule and these backups."""
     return replace(with_spec(STABLE, backup=backup_settings(**settings)), backups=backups)
 
@@ -43,26 +43,26 @@ def seen(*backups: Backup, **settings: Any) -> Observation:
     ("observation", "status", "reason"),
     [
         (STABLE, "False", "NotConfigured"),
-        (replace(seen(), backups=Unknown("forbidden")), "Unknown", "BackupsUnreadable"),
-        (seen(), "False", "NoBackup"),
-        (seen(schedule="0 0 30 2 *"), "False", "InvalidSchedule"),
-        (seen(GOOD), "True", "BackedUp"),
-        (seen(GOOD, FAILED), "False", "BackupFailed"),
-        (seen(OLD), "False", "BackupOverdue"),
-        (seen(replace(OLD, slot=NOW)), "True", "BackedUp"),  # the store's clock is behind
-        (seen(OLD, suspend=True), "False", "BackupOverdue"),
-        (seen(OLD, schedule=None), "True", "BackedUp"),
-        (seen(LAST_WEEK, schedule="0 0 * * 1"), "False", "BackupOverdue"),
-        (seen(MONDAY, schedule="0 0 * * 1"), "True", "BackedUp"),
+        (replace(observed(), backups=Unknown("forbidden")), "Unknown", "BackupsUnreadable"),
+        (observed(), "False", "NoBackup"),
+        (observed(schedule="0 0 30 2 *"), "False", "InvalidSchedule"),
+        (observed(GOOD), "True", "BackedUp"),
+        (observed(GOOD, FAILED), "False", "BackupFailed"),
+        (observed(OLD), "False", "BackupOverdue"),
+        (observed(replace(OLD, slot=NOW)), "True", "BackedUp"),  # the store's clock is behind
+        (observed(OLD, suspend=True), "False", "BackupOverdue"),
+        (observed(OLD, schedule=None), "True", "BackedUp"),
+        (observed(LAST_WEEK, schedule="0 0 * * 1"), "False", "BackupOverdue"),
+        (observed(MONDAY, schedule="0 0 * * 1"), "True", "BackedUp"),
         (hibernated(LAST_WEEK), "True", "BackedUp"),
         (hibernated(replace(LAST_WEEK, tested=None)), "False", "NotTested"),
-        (seen(replace(GOOD, tested=False)), "False", "RestoreTestFailed"),
-        (seen(replace(GOOD, tested=None)), "False", "NotTested"),
-        (seen(replace(GOOD, tested=None), restoreTest="Never"), "True", "BackedUp"),
-        (seen(GOOD, NO_RESULT), "True", "BackedUp"),
-        (seen(GOOD, NO_RESULT, replace(NO_RESULT, saved_at=NOW)), "False", "NotTested"),
-        (seen(OLD, replace(GOOD, saved_at=NOW + timedelta(days=30))), "False", "BackupOverdue"),
-        (seen(replace(GOOD, tested=None), replace(OLD, saved_at=NOW - timedelta(days=3))), "False", "NotTested"),
+        (observed(replace(GOOD, tested=False)), "False", "RestoreTestFailed"),
+        (observed(replace(GOOD, tested=None)), "False", "NotTested"),
+        (observed(replace(GOOD, tested=None), restoreTest="Never"), "True", "BackedUp"),
+        (observed(GOOD, NO_RESULT), "True", "BackedUp"),
+        (observed(GOOD, NO_RESULT, replace(NO_RESULT, saved_at=NOW)), "False", "NotTested"),
+        (observed(OLD, replace(GOOD, saved_at=NOW + timedelta(days=30))), "False", "BackupOverdue"),
+        (observed(replace(GOOD, tested=None), replace(OLD, saved_at=NOW - timedelta(days=3))), "False", "NotTested"),
     ],
 )
 def test_backup_healthy_says_what_is_wrong(observation: Observation, status: str, reason: str) -> None:
@@ -71,17 +71,17 @@ def test_backup_healthy_says_what_is_wrong(observation: Observation, status: str
 
 def test_the_status_names_the_newest_backup_and_the_newest_that_was_restored() -> None:
     newest = replace(GOOD, meta=replace(GOOD.meta, name="newest"), saved_at=NOW, tested=None)
-    assert status_of(seen(GOOD, newest))["backup"] == {
+    assert status_of(observed(GOOD, newest))["backup"] == {
         "last": {"name": "newest", "time": "2026-11-22T12:00:00Z"},
         "lastTested": {"name": "good", "time": "2026-11-22T11:40:00Z"},
     }
 
 
 def test_the_message_says_what_failed_or_what_the_next_backup_waits_for() -> None:
-    assert backup_health(seen(GOOD, FAILED)).message == "good failed: no such bucket"
-    assert backup_health(seen(OLD, suspend=True)).message.endswith(
+    assert backup_health(observed(GOOD, FAILED)).message == "good failed: no such bucket"
+    assert backup_health(observed(OLD, suspend=True)).message.endswith(
         "one was due at 2026-11-22T10:00:00Z: backup.suspend is true"
     )
     waiting = a_backup("next", phase=BackupPhase.WAITING, message="there is no store")
-    assert backup_health(seen(OLD, waiting)).message.endswith(": next: there is no store")
-    assert backup_health(seen(waiting)).message == "there is no backup yet: next: there is no store"
+    assert backup_health(observed(OLD, waiting)).message.endswith(": next: there is no store")
+    assert backup_health(observed(waiting)).message == "there is no backup yet: next: there is no store"

@@ -40,11 +40,11 @@ DATA_LOST = Problem(Cause.DATA_LOST, "the data is gone")
 
 def no_quorum() -> Observation:
     """Return a cluster with two of three members down, in which the third one finds no quorum."""
-    seen = not_responding(STABLE, MEMBERS[1], MEMBERS[2])
-    alone = seen.etcd.views[MEMBERS[0]]
+    observed = not_responding(STABLE, MEMBERS[1], MEMBERS[2])
+    alone = observed.etcd.views[MEMBERS[0]]
     unanswered = not_responding(STABLE).etcd
-    views = {**seen.etcd.views, MEMBERS[0]: replace(alone, agreed=unanswered.members)}
-    return replace(seen, etcd=replace(unanswered, views=views))
+    views = {**observed.etcd.views, MEMBERS[0]: replace(alone, agreed=unanswered.members)}
+    return replace(observed, etcd=replace(unanswered, views=views))
 
 
 def not_running(*members: str) -> Observation:
@@ -209,13 +209,13 @@ TABLE: dict[str, tuple[Observation, dict[str, tuple[str, str]]]] = {
         {"Blocked": ("True", "Paused"), "Available": ("True", "Serving")},
     ),
 }
-ROWS = [(seen, kind, *expected) for seen, row in TABLE.values() for kind, expected in row.items()]
+ROWS = [(observed, kind, *expected) for observed, row in TABLE.values() for kind, expected in row.items()]
 IDS = [f"{name}: {kind}" for name, (_, row) in TABLE.items() for kind in row]
 
 
-@pytest.mark.parametrize(("seen", "kind", "status", "reason"), ROWS, ids=IDS)
-def test_the_condition_when(seen: Observation, kind: str, status: str, reason: str) -> None:
-    assert condition(status_of(seen), kind) == (status, reason)
+@pytest.mark.parametrize(("observed", "kind", "status", "reason"), ROWS, ids=IDS)
+def test_the_condition_when(observed: Observation, kind: str, status: str, reason: str) -> None:
+    assert condition(status_of(observed), kind) == (status, reason)
 
 
 @pytest.mark.parametrize("stage", list(Stage))
@@ -241,9 +241,9 @@ PHASES: dict[str, tuple[Observation, str]] = {
 }
 
 
-@pytest.mark.parametrize(("seen", "phase"), PHASES.values(), ids=PHASES)
-def test_the_phase_when(seen: Observation, phase: str) -> None:
-    assert status_of(seen)["phase"] == phase
+@pytest.mark.parametrize(("observed", "phase"), PHASES.values(), ids=PHASES)
+def test_the_phase_when(observed: Observation, phase: str) -> None:
+    assert status_of(observed)["phase"] == phase
 
 
 def test_the_members_of_a_hibernated_cluster_are_stopped_and_not_missing() -> None:
@@ -262,22 +262,22 @@ def test_the_transition_time_of_a_condition_changes_only_with_its_status() -> No
 
 
 def test_the_condition_blocked_names_the_first_blocker_and_counts_the_others() -> None:
-    seen = without(STABLE, Kind.CLAIM, MEMBERS[1], MEMBERS[2])
-    found = next(entry for entry in status_of(seen)["conditions"] if entry["type"] == "Blocked")
+    observed = without(STABLE, Kind.CLAIM, MEMBERS[1], MEMBERS[2])
+    found = next(entry for entry in status_of(observed)["conditions"] if entry["type"] == "Blocked")
     assert found["message"].startswith(f"can't start {MEMBERS[1]}: claim {MEMBERS[1]} is gone")
     assert "1 more" in found["message"]
 
 
 def test_objects_of_an_earlier_cluster_are_named_even_if_they_block_nothing() -> None:
-    seen = having(STABLE, UnownedObject("PersistentVolumeClaim", "orders-zzzzz", "an-earlier-uid"))
-    found = next(entry for entry in status_of(seen)["conditions"] if entry["type"] == "Blocked")
+    observed = having(STABLE, UnownedObject("PersistentVolumeClaim", "orders-zzzzz", "an-earlier-uid"))
+    found = next(entry for entry in status_of(observed)["conditions"] if entry["type"] == "Blocked")
     assert found["status"] == "False"
     assert "PersistentVolumeClaim orders-zzzzz" in found["message"]
 
 
 def test_a_claim_that_is_being_deleted_is_reported_before_its_data_is_gone() -> None:
-    seen = having(STABLE, a_claim(MEMBERS[1], deleting=True))
-    assert condition(status_of(seen), "Blocked") == ("True", "DataLost")
+    observed = having(STABLE, a_claim(MEMBERS[1], deleting=True))
+    assert condition(status_of(observed), "Blocked") == ("True", "DataLost")
 
 
 def test_node_loss_recovery_says_how_long_it_waits_or_why_it_is_disabled() -> None:
@@ -287,6 +287,6 @@ def test_node_loss_recovery_says_how_long_it_waits_or_why_it_is_disabled() -> No
     assert forbidden.endswith("members on lost nodes aren't replaced: nodes is forbidden")
 
 
-def _message(seen: Observation, kind: str) -> str:
-    found = next(entry for entry in status_of(seen)["conditions"] if entry["type"] == kind)
+def _message(observed: Observation, kind: str) -> str:
+    found = next(entry for entry in status_of(observed)["conditions"] if entry["type"] == kind)
     return str(found["message"])

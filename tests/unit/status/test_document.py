@@ -52,10 +52,10 @@ A, B, C = (a_member(name) for name in MEMBERS[:3])
 @pytest.mark.parametrize("stage", list(Stage))
 @pytest.mark.parametrize("answered", [True, False])
 def test_an_unchanged_status_is_not_written_again(stage: Stage, *, answered: bool) -> None:
-    seen = an_observation(stage)
-    seen = seen if answered else not_responding(seen)
-    saved = status_of(seen)
-    later = replace(with_status(seen, saved), at=NOW + timedelta(hours=3))
+    observed = an_observation(stage)
+    observed = observed if answered else not_responding(observed)
+    saved = status_of(observed)
+    later = replace(with_status(observed, saved), at=NOW + timedelta(hours=3))
     assert document.patch(saved, status_of(later)) == {}
 
 
@@ -92,17 +92,17 @@ def test_a_member_that_does_not_respond_has_a_message_that_says_why() -> None:
 
 
 def test_a_member_without_a_pod_is_missing() -> None:
-    seen = without(not_responding(STABLE, MEMBERS[2]), Kind.POD, MEMBERS[2])
-    views = {name: view for name, view in seen.etcd.views.items() if name != MEMBERS[2]}
-    last = status_of(replace(seen, etcd=replace(seen.etcd, views=views)))["members"][2]
+    observed = without(not_responding(STABLE, MEMBERS[2]), Kind.POD, MEMBERS[2])
+    views = {name: view for name, view in observed.etcd.views.items() if name != MEMBERS[2]}
+    last = status_of(replace(observed, etcd=replace(observed.etcd, views=views)))["members"][2]
     assert (last["phase"], last["message"]) == ("PodMissing", "no Pod")
 
 
 def test_a_member_without_a_pod_on_a_lost_node_keeps_its_node_and_has_a_message() -> None:
-    seen = without_pod_of(
+    observed = without_pod_of(
         not_responding(on_nodes(STABLE, node_3=a_node("node-3", ready=False)), MEMBERS[2]), MEMBERS[2]
     )
-    last = status_of(seen)["members"][2]
+    last = status_of(observed)["members"][2]
     assert (last["phase"], last["node"]) == ("PodMissing", "node-3")
     assert last["message"] == "no new Pod while node node-3 is lost: etcd may still run there"
 
@@ -116,8 +116,8 @@ def test_a_hibernated_member_keeps_its_node_until_the_kubelet_reports_that_etcd_
 
 
 def test_a_hibernated_member_whose_pod_was_force_deleted_keeps_its_node() -> None:
-    seen = with_spec(without_pod_of(not_responding(on_nodes(STABLE), MEMBERS[2]), MEMBERS[2]), replicas=0)
-    assert status_of(seen)["members"][2]["node"] == "node-3"
+    observed = with_spec(without_pod_of(not_responding(on_nodes(STABLE), MEMBERS[2]), MEMBERS[2]), replicas=0)
+    assert status_of(observed)["members"][2]["node"] == "node-3"
 
 
 def test_a_member_that_cannot_start_has_the_message_of_kubernetes() -> None:
@@ -128,10 +128,10 @@ def test_a_member_that_cannot_start_has_the_message_of_kubernetes() -> None:
 
 
 def test_an_unmanaged_member_is_listed_too() -> None:
-    seen = listing(STABLE, A, B, C, replace(a_member("guest", learner=True), id=0xABC, name=""))
-    unmanaged = status_of(seen)["members"][3]
+    observed = listing(STABLE, A, B, C, replace(a_member("guest", learner=True), id=0xABC, name=""))
+    unmanaged = status_of(observed)["members"][3]
     assert (unmanaged["name"], unmanaged["id"], unmanaged["role"]) == ("abc", "abc", "Learner")
-    assert status_of(seen)["readyReplicas"] == 3
+    assert status_of(observed)["readyReplicas"] == 3
 
 
 def test_the_recorded_members_are_listed_while_etcd_does_not_respond() -> None:
@@ -278,12 +278,12 @@ def test_the_whole_record_is_read_back_as_it_was_written() -> None:
 
 
 def test_joining_members_are_listed_but_not_counted_until_etcd_lists_them() -> None:
-    seen = with_joining(STABLE, *MEMBERS[3:5])
-    waiting = status_of(seen, Plan(Action.ADD_MEMBER, "waiting", seen.cluster.record))
+    observed = with_joining(STABLE, *MEMBERS[3:5])
+    waiting = status_of(observed, Plan(Action.ADD_MEMBER, "waiting", observed.cluster.record))
     assert [entry["phase"] for entry in waiting["members"]] == ["Healthy"] * 3 + ["ReadyToJoin"] * 2
     assert (waiting["replicas"], waiting["readyReplicas"], waiting["ready"]) == (3, 3, "3/3")
-    learning = with_learner(seen, MEMBERS[3])
-    found = status_of(learning, Plan(Action.PROMOTE_LEARNER, "waiting", seen.cluster.record))
+    learning = with_learner(observed, MEMBERS[3])
+    found = status_of(learning, Plan(Action.PROMOTE_LEARNER, "waiting", observed.cluster.record))
     assert found["replicas"] == 4
     assert found["readyReplicas"] == 3
     assert found["members"][3] | {"node": ""} == {
@@ -298,5 +298,5 @@ def test_joining_members_are_listed_but_not_counted_until_etcd_lists_them() -> N
 
 
 def test_joining_members_are_not_counted_while_etcd_does_not_respond() -> None:
-    seen = not_responding(with_joining(STABLE, MEMBERS[3]))
-    assert status_of(seen)["replicas"] == 3
+    observed = not_responding(with_joining(STABLE, MEMBERS[3]))
+    assert status_of(observed)["replicas"] == 3

@@ -36,8 +36,8 @@ MEMBER = [a_member(name) for name in MEMBERS[:5]]
 
 @pytest.mark.parametrize(("down", "tolerance"), [(0, 2), (1, 1), (2, 0)])
 def test_the_failure_tolerance_is_how_many_more_voters_may_fail(down: int, tolerance: int) -> None:
-    seen = not_responding(STABLE, *MEMBERS[:down]) if down else STABLE
-    assert health.health(seen).failure_tolerance == tolerance
+    observed = not_responding(STABLE, *MEMBERS[:down]) if down else STABLE
+    assert health.health(observed).failure_tolerance == tolerance
 
 
 def test_the_failure_tolerance_is_negative_without_a_quorum() -> None:
@@ -45,8 +45,8 @@ def test_the_failure_tolerance_is_negative_without_a_quorum() -> None:
 
 
 def test_learners_do_not_count_as_voters() -> None:
-    seen = listing(STABLE, *MEMBER[:4], replace(MEMBER[4], is_learner=True))
-    assert health.health(seen).voters == 4
+    observed = listing(STABLE, *MEMBER[:4], replace(MEMBER[4], is_learner=True))
+    assert health.health(observed).voters == 4
 
 
 def test_the_leader_is_the_member_that_a_quorum_reports() -> None:
@@ -62,8 +62,8 @@ def test_no_leader_is_reported_while_members_disagree_about_it() -> None:
 
 
 def test_the_leader_is_reported_while_joining_members_wait() -> None:
-    seen = not_responding(with_joining(THREE, *MEMBERS[3:5]), MEMBERS[2])
-    assert health.leader_id(seen) == MEMBER[0].id
+    observed = not_responding(with_joining(THREE, *MEMBERS[3:5]), MEMBERS[2])
+    assert health.leader_id(observed) == MEMBER[0].id
 
 
 def test_no_leader_is_reported_while_no_member_responds() -> None:
@@ -74,9 +74,9 @@ A, B, C, D = MEMBERS[:4]
 
 
 def test_joining_members_do_not_count_as_voters() -> None:
-    seen = with_joining(THREE, D)
-    assert health.health(seen).voters == 3
-    assert health.health(not_responding(seen)).voters == 3
+    observed = with_joining(THREE, D)
+    assert health.health(observed).voters == 3
+    assert health.health(not_responding(observed)).voters == 3
 
 
 def test_a_member_that_answers_with_another_id_is_unhealthy() -> None:
@@ -86,9 +86,9 @@ def test_a_member_that_answers_with_another_id_is_unhealthy() -> None:
 
 
 def test_a_member_that_is_in_the_quorum_but_serves_no_clients_yet_is_starting() -> None:
-    seen = not_serving_clients(THREE, C)
-    assert health.health(seen).healthy == 2
-    assert health.member_phase(seen, C) == ("Starting", "it votes, but doesn't serve clients yet")
+    observed = not_serving_clients(THREE, C)
+    assert health.health(observed).healthy == 2
+    assert health.member_phase(observed, C) == ("Starting", "it votes, but doesn't serve clients yet")
     assert health.member_phase(not_responding(THREE, C), C) == ("Unhealthy", "no answer before the deadline")
 
 
@@ -105,14 +105,14 @@ JOINING: dict[str, tuple[Observation, tuple[str, str]]] = {
 }
 
 
-@pytest.mark.parametrize(("seen", "phase"), JOINING.values(), ids=JOINING)
-def test_a_joining_member_has_a_phase_for_each_step(seen: Observation, phase: tuple[str, str]) -> None:
-    assert health.member_phase(seen, D) == phase
+@pytest.mark.parametrize(("observed", "phase"), JOINING.values(), ids=JOINING)
+def test_a_joining_member_has_a_phase_for_each_step(observed: Observation, phase: tuple[str, str]) -> None:
+    assert health.member_phase(observed, D) == phase
 
 
 def test_a_joining_member_that_votes_is_healthy() -> None:
-    seen = with_record(an_observation(Stage.STABLE, members=4), voters=MEMBERS[:3], joining=(D,))
-    assert health.member_phase(seen, D) == ("Healthy", "")
+    observed = with_record(an_observation(Stage.STABLE, members=4), voters=MEMBERS[:3], joining=(D,))
+    assert health.member_phase(observed, D) == ("Healthy", "")
 
 
 def test_an_unwanted_learner_has_the_phase_of_its_pod() -> None:

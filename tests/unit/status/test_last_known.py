@@ -24,23 +24,23 @@ MAX_BYTES = 100_000
 STABLE = an_observation(Stage.STABLE)
 
 
-def at(seen: Observation, seconds: float) -> Observation:
-    """Return `seen`, but so many seconds later."""
-    return replace(seen, at=NOW + timedelta(seconds=seconds))
+def at(observed: Observation, seconds: float) -> Observation:
+    """Return `observed`, but so many seconds later."""
+    return replace(observed, at=NOW + timedelta(seconds=seconds))
 
 
-def written(seen: Observation, **revisions: int) -> Observation:
-    """Return `seen`, but with these revisions on the members a, b and c."""
+def written(observed: Observation, **revisions: int) -> Observation:
+    """Return `observed`, but with these revisions on the members a, b and c."""
     for letter, revision in revisions.items():
-        seen = reporting(seen, {"a": A, "b": B, "c": C}[letter], revision=revision)
-    return seen
+        observed = reporting(observed, {"a": A, "b": B, "c": C}[letter], revision=revision)
+    return observed
 
 
-def only_survivor(seen: Observation) -> Observation:
-    """Return `seen`, but only C is left and finds no quorum."""
-    seen = losing(seen, A, B)
-    survivor = replace(seen.etcd.views[C], agreed=Unknown("no leader"))
-    return replace(seen, etcd=replace(seen.etcd, views={C: survivor}, members=Unknown("no leader")))
+def only_survivor(observed: Observation) -> Observation:
+    """Return `observed`, but only C is left and finds no quorum."""
+    observed = losing(observed, A, B)
+    survivor = replace(observed.etcd.views[C], agreed=Unknown("no leader"))
+    return replace(observed, etcd=replace(observed.etcd, views={C: survivor}, members=Unknown("no leader")))
 
 
 def moment(text: str) -> datetime:
@@ -55,8 +55,8 @@ LOST = only_survivor(BEFORE)
 def state_after(*moments: Observation) -> LastKnownState:
     """Return the state of a process that has made these observations."""
     memory = LastKnownState()
-    for seen in moments:
-        memory.learn(seen)
+    for observed in moments:
+        memory.learn(observed)
     return memory
 
 
@@ -74,10 +74,10 @@ def state_from(text: str) -> LastKnownState:
     return memory
 
 
-def of_another_cluster(seen: Observation, uid: str) -> Observation:
-    """Return `seen`, but of a cluster with another UID."""
-    meta = replace(seen.cluster.meta, uid=uid)
-    return replace(seen, cluster=replace(seen.cluster, meta=meta))
+def of_another_cluster(observed: Observation, uid: str) -> Observation:
+    """Return `observed`, but of a cluster with another UID."""
+    meta = replace(observed.cluster.meta, uid=uid)
+    return replace(observed, cluster=replace(observed.cluster, meta=meta))
 
 
 def test_the_highest_revision_is_remembered_with_its_member_and_time() -> None:
@@ -199,8 +199,8 @@ def test_the_next_leader_reports_the_highest_revision_from_the_lease_data() -> N
 
 def test_a_leader_hands_over_the_revisions_that_it_has_received() -> None:
     second = state_from(lease_data(BEFORE))
-    for seen in (BEFORE, LOST):
-        second.learn(at(seen, 60))
+    for observed in (BEFORE, LOST):
+        second.learn(at(observed, 60))
         assert second.ever.text(max_bytes=MAX_BYTES) == (lease_data(BEFORE), 0)
 
 

@@ -19,10 +19,12 @@ TAINTED = {"key": "dedicated", "value": "databases", "effect": "NoSchedule"}
 
 def placed(places: str, *others: Node) -> Observation:
     """Return a cluster in one zone, with members on these nodes of one letter each, and `others` as further nodes."""
-    seen = an_observation(Stage.STABLE, members=len(places))
-    pods = {name: replace(seen.pods[name], node=f"node-{place}") for name, place in zip(MEMBERS, places, strict=False)}
+    observed = an_observation(Stage.STABLE, members=len(places))
+    pods = {
+        name: replace(observed.pods[name], node=f"node-{place}") for name, place in zip(MEMBERS, places, strict=False)
+    }
     nodes = {f"node-{place}": a_node(f"node-{place}", zone="z") for place in places}
-    return replace(seen, pods=pods, nodes=nodes, other_nodes=others)
+    return replace(observed, pods=pods, nodes=nodes, other_nodes=others)
 
 
 def free(name: str, **changes: Any) -> Node:
@@ -65,9 +67,9 @@ def test_the_warning_says_where_how_many_and_what_to_do() -> None:
 
 
 def test_voters_that_share_a_zone_are_reported_if_there_are_enough_zones() -> None:
-    seen = placed("abc", free("node-x", zone="other"))
-    assert warnings(seen) == ()
-    (warning,) = warnings(replace(seen, other_nodes=(*seen.other_nodes, free("node-y", zone="third"))))
+    observed = placed("abc", free("node-x", zone="other"))
+    assert warnings(observed) == ()
+    (warning,) = warnings(replace(observed, other_nodes=(*observed.other_nodes, free("node-y", zone="third"))))
     assert warning.message.startswith("3 of 3 voters run in zone z")
 
 
@@ -83,22 +85,22 @@ def test_voters_that_share_a_zone_are_reported_if_there_are_enough_zones() -> No
     ],
 )
 def test_a_tainted_node_counts_if_the_spec_tolerates_the_taint(toleration: dict[str, str], *, tolerated: bool) -> None:
-    seen = with_spec(placed("aab", free("node-x", taints=(TAINTED,))), pod={"tolerations": [toleration]})
-    assert bool(warnings(seen)) is tolerated
+    observed = with_spec(placed("aab", free("node-x", taints=(TAINTED,))), pod={"tolerations": [toleration]})
+    assert bool(warnings(observed)) is tolerated
 
 
 def test_a_node_counts_if_the_node_selector_selects_it() -> None:
-    seen = placed("aab", free("node-x", labels={"disk": "fast"}))
-    nodes = {name: replace(node, labels={"disk": "fast"}) for name, node in seen.nodes.items()}  # type: ignore[union-attr]
-    seen = replace(seen, nodes=nodes)
-    assert warnings(with_spec(seen, pod={"nodeSelector": {"disk": "fast"}}))
-    assert not warnings(with_spec(seen, pod={"nodeSelector": {"disk": "slow"}}))
+    observed = placed("aab", free("node-x", labels={"disk": "fast"}))
+    nodes = {name: replace(node, labels={"disk": "fast"}) for name, node in observed.nodes.items()}  # type: ignore[union-attr]
+    observed = replace(observed, nodes=nodes)
+    assert warnings(with_spec(observed, pod={"nodeSelector": {"disk": "fast"}}))
+    assert not warnings(with_spec(observed, pod={"nodeSelector": {"disk": "slow"}}))
 
 
 def test_nothing_is_reported_if_the_user_decides_or_the_nodes_are_unknown() -> None:
-    seen = placed("aab", *ONE_FREE)
-    assert not warnings(with_spec(seen, pod={"affinity": {}}))
-    assert not warnings(with_spec(seen, pod={"topologySpreadConstraints": []}))
-    assert not warnings(replace(seen, nodes=Unknown("nodes is forbidden")))
-    assert not warnings(replace(seen, pods={}))
-    assert not warnings(with_record(seen, voters=()))
+    observed = placed("aab", *ONE_FREE)
+    assert not warnings(with_spec(observed, pod={"affinity": {}}))
+    assert not warnings(with_spec(observed, pod={"topologySpreadConstraints": []}))
+    assert not warnings(replace(observed, nodes=Unknown("nodes is forbidden")))
+    assert not warnings(replace(observed, pods={}))
+    assert not warnings(with_record(observed, voters=()))

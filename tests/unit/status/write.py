@@ -15,11 +15,11 @@ if TYPE_CHECKING:
     from etcd_operator.plan.model import Plan
 
 
-def status_of(seen: Observation, plan: Plan | None = None, *, memory: LastKnownState | None = None) -> Json:
-    """Return the status for `seen`. By default, `plan` is the planner's, and nothing was observed before."""
-    plan, memory = plan or decide(seen, start_check=START_CHECK, entropy=bytes(16)), memory or LastKnownState()
-    memory.learn(seen)
-    return document.build(seen, plan, blocked=plan.blocked, memory=memory)
+def status_of(observed: Observation, plan: Plan | None = None, *, memory: LastKnownState | None = None) -> Json:
+    """Return the status for `observed`. By default, `plan` is the planner's, and nothing was observed before."""
+    plan, memory = plan or decide(observed, start_check=START_CHECK, entropy=bytes(16)), memory or LastKnownState()
+    memory.learn(observed)
+    return document.build(observed, plan, blocked=plan.blocked, memory=memory)
 
 
 def condition(status: Json, kind: str) -> tuple[str, str]:
