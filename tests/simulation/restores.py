@@ -160,7 +160,7 @@ def _scenario(
 
 def _restored_unless_quorum_is_lost(world: World) -> None:
     """Require a whole cluster. Only one that was opened to clients may be left without a quorum."""
-    require(world, world.formed, f"the restore is {world.status.get('restore')}")
+    require(world, world.bootstrapped, f"the restore is {world.status.get('restore')}")
     outcomes.best_possible(world)
 
 
@@ -208,7 +208,7 @@ def _restored_or_reported(world: World) -> None:
     written = set(world.history.acknowledged)
     copies = sum(written <= {(put.key, put.value) for put in data.log.puts} for data in world.etcd.stored.values())
     require(world, not written or copies >= 2, f"{copies} volumes have the acknowledged writes")
-    if world.formed and not world.server.list(Kind.CLAIM):  # only the status of a complete restore is left
+    if world.bootstrapped and not world.server.list(Kind.CLAIM):  # only the status of a complete restore is left
         outcomes.blocked(BlockReason.CA_UNUSABLE)(world)
     elif not _reasons(world) & {BlockReason.STATUS_LOST, BlockReason.EARLIER_VOLUMES, BlockReason.STALE_OBJECT}:
         outcomes.healthy(3)(world)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import timedelta
 from itertools import repeat
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -14,9 +15,12 @@ from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, StoreE
 from etcd_backup.manifest import RestoreTest, encode
 from etcd_backup.prune import delete, prune
 from etcd_backup.retention import Policy
-from etcd_backup.store import Location, Store
+from etcd_backup.store import Store
 from tests.integration.backup.faults import Fault, Proxy
 from tests.unit.backup.backups import manifest
+
+if TYPE_CHECKING:
+    from etcd_backup.location import Location
 
 DAYS = [f"202612{day:02}-000000" for day in range(1, 6)]
 
