@@ -102,29 +102,29 @@ def test_a_watching_client_gets_an_error_each_time_that_the_same_snapshot_is_res
         eventually(partial(is_canceled, pod), every=1)
 
 
-def test_another_member_is_restored_each_time_that_the_first_one_loses_its_volume(orders: EtcdCluster) -> None:
+def test_a_restore_starts_over_each_time_that_the_first_member_loses_its_volume(orders: EtcdCluster) -> None:
     lost: list[str] = []
 
-    def first_member(phases: set[str], *, bootstrapped: bool) -> str:
+    def first_claim(phases: set[str], *, bootstrapped: bool) -> Json:
         status = orders.status()
-        member = status["membership"]["voters"][0]
-        assert member not in lost
+        claim = orders.claim(status["membership"]["voters"][0])
+        assert claim["metadata"]["uid"] not in lost
         assert status["restore"]["phase"] in phases, status["plan"]
-        assert status.get("clusterID") or not bootstrapped, status["plan"]
-        assert orders.claim(member)["status"]["phase"] == "Bound"
-        return str(member)
+        assert status["restore"].get("clusterID") or not bootstrapped, status["plan"]
+        assert claim["status"]["phase"] == "Bound"
+        return claim
 
     # With room for only one Pod, the restore can't complete.
     orders.apply(bootstrap=PLAIN, pod=one_pod_per("kubernetes.io/os"))
     for moment in (
-        partial(first_member, {"Restoring", "Joining"}, bootstrapped=False),
-        partial(first_member, {"Joining"}, bootstrapped=False),
-        partial(first_member, {"Joining"}, bootstrapped=True),
+        partial(first_claim, {"Restoring", "Joining"}, bootstrapped=False),
+        partial(first_claim, {"Joining"}, bootstrapped=False),
+        partial(first_claim, {"Joining"}, bootstrapped=True),
     ):
-        lost.append(eventually(moment))
+        claim = eventually(moment)["metadata"]
+        lost.append(claim["uid"])
         for kind in (Kind.CLAIM, Kind.POD):
-            orders.kube.delete(kind, orders.namespace, lost[-1])
+            orders.kube.delete(kind, orders.namespace, claim["name"])
     orders.change(pod={"affinity": None})
     _has_the_data(orders)
-    assert not set(lost) & set(orders.members())
     has_exactly(orders, 3)
