@@ -46,7 +46,7 @@ def main(arguments: Sequence[str] | None = None, *, tree: Path = TREE, known: Se
             path = Path(folder) / str(number)
             copy(tree, path)
             copies.append((path, stack.enter_context(start_test_process(path))))
-        if failure := unmutated_failure(*copies[0]):
+        if failure := unmutated_failure(*copies[0], chosen):
             _print(f"tests fail without any mutation; make them pass first:\n{failure}")
             return 1
         verdicts = _try_all(chosen, copies, until=started + options.within)

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from tests.mutants import (
+    admission,
+    availability,
     backups,
     desired_members,
     etcd_changes,
+    load,
     objects,
     pods,
     preconditions,
@@ -17,9 +20,12 @@ from tests.mutants import (
 )
 
 ALL = (
+    *admission.ALL,
+    *availability.ALL,
     *backups.ALL,
     *etcd_changes.ALL,
     *desired_members.ALL,
+    *load.ALL,
     *objects.ALL,
     *pods.ALL,
     *preconditions.ALL,

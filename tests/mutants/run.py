@@ -72,9 +72,10 @@ def judge(tree: Path, runner: TestProcess, mutation: Mutation) -> Verdict:
         _write(path, source)
 
 
-def unmutated_failure(tree: Path, runner: TestProcess) -> str:
-    """Return pytest's output if tests fail without any mutation, or an empty string."""
-    code, output = runner.run(_wider_tests(tree))
+def unmutated_failure(tree: Path, runner: TestProcess, chosen: Sequence[Mutation]) -> str:
+    """Return pytest's output if the tests for `chosen` fail without any mutation, or an empty string."""
+    own = {test for mutation in chosen for test in _own_tests(tree, mutation) if not test.startswith(WIDER)}
+    code, output = runner.run((*_wider_tests(tree), *sorted(own)))
     return "" if code == _PASSED else output
 
 
@@ -85,7 +86,8 @@ def _write(path: Path, source: str) -> None:
 
 
 def _own_tests(tree: Path, mutation: Mutation) -> tuple[str, ...]:
-    found = tree.glob(f"tests/unit/*/test_{mutation.subject}*.py")
+    folder = "tests/unit/*" if "/" in mutation.module else "tests/unit"
+    found = tree.glob(f"{folder}/test_{mutation.subject}*.py")
     return tuple(sorted(str(path.relative_to(tree)) for path in found))
 
 

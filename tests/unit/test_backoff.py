@@ -7,6 +7,7 @@ from etcd_operator.backoff import (
     ETCD_LAST_RETRY,
     ETCD_QUIET,
     ETCD_RETRY,
+    FAILURE_QUIET,
     FIRST_RETRY,
     LAST_RETRY,
     Backoff,
@@ -16,6 +17,7 @@ from etcd_operator.plan.model import Blocker
 CLAIM, BUDGET = ("Create", "PersistentVolumeClaim orders-bbbbb"), ("Create", "PodDisruptionBudget orders")
 ADD = ("AddLearner", "orders-fffff")
 UNHEALTHY = Blocker("add", BlockReason.REJECTED_BY_ETCD, "unhealthy cluster")
+TIMED_OUT = Blocker("create", BlockReason.API_SERVER, "timed out")
 QUOTA_EXCEEDED = Blocker("create", BlockReason.REJECTED_BY_KUBERNETES, "exceeded quota")
 
 
@@ -121,3 +123,18 @@ def test_a_rejection_by_kubernetes_is_reported_at_once() -> None:
     backoff.refused(CLAIM, QUOTA_EXCEEDED, 0)
     assert list(backoff.blocks(0)) == [QUOTA_EXCEEDED]
     assert backoff.next_try(0) == ETCD_RETRY
+
+
+def test_the_time_until_a_failure_is_reported_counts_from_the_start_of_the_first_call() -> None:
+    backoff = Backoff()
+    backoff.failed(CLAIM, TIMED_OUT, 1, since=0)
+    backoff.failed(CLAIM, TIMED_OUT, 2, since=2)
+    assert list(backoff.blocks(FAILURE_QUIET - 0.1)) == []
+    assert list(backoff.blocks(FAILURE_QUIET)) == [TIMED_OUT]
+
+
+def test_the_servers_retry_after_is_respected_up_to_a_limit() -> None:
+    for asked, waited in ((7, 7), (3600, LAST_RETRY)):
+        backoff = Backoff()
+        backoff.failed(CLAIM, TIMED_OUT, 0, since=0, retry_after=asked)
+        assert backoff.next_try(0) == waited

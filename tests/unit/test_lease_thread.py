@@ -12,10 +12,11 @@ import pytest
 from etcd_operator import lease
 from etcd_operator.kube.errors import Unreachable
 from etcd_operator.lease import DURATION, Leadership
-from etcd_operator.lease_thread import LeaseThread
+from etcd_operator.lease_thread import LeaseThread, Report, _renew
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.status.last_known import HighestRevisions
 from tests.unit.fakes import FakeClock, FakeKube
+from tests.unit.virtual_time import run
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -29,8 +30,9 @@ class Harness:
 
     def __init__(self) -> None:
         self.kube, self.clock, self.renewed = FakeKube(), FakeClock(), threading.Event()
+        self.thread: threading.Thread | None = None
         self.kube.before = self._before
-        self.lease = LeaseThread(connect=self._connect, make=self._leadership)
+        self.lease = LeaseThread(connect=self._connect, make=self.leadership)
 
     @property
     def holder(self) -> str:
@@ -42,7 +44,9 @@ class Harness:
     async def _connect(self) -> AsyncIterator[FakeKube]:
         yield self.kube
 
-    def _leadership(self, kube: object) -> Leadership:
+    def leadership(self, kube: object) -> Leadership:
+        """Return the leader election, and remember the thread that asked for it."""
+        self.thread = threading.current_thread()
         assert kube is self.kube
         return Leadership(
             self.kube,
@@ -64,10 +68,31 @@ class Harness:
 
 
 @pytest.fixture
-def stand(monkeypatch: pytest.MonkeyPatch) -> Harness:
-    """Return a Lease that is renewed without pauses."""
+async def stand(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Harness]:
+    """Return a Lease that is renewed without pauses. Its thread ends even if the test fails, or pytest would hang."""
     monkeypatch.setattr(lease, "RENEW_EVERY", 0.0)
-    return Harness()
+    harness = Harness()
+    yield harness
+    await harness.lease.release()
+
+
+async def test_the_lease_is_renewed_in_another_thread(stand: Harness) -> None:
+    async with aclosing(stand.lease.hold()) as tries:
+        assert await anext(tries)
+    assert stand.thread not in {None, threading.current_thread()}
+
+
+def test_renewals_wait_for_the_main_loop_only_after_the_lease_was_lost() -> None:
+    async def scenario() -> None:
+        stand, reports = Harness(), list[Report]()
+        renewing = asyncio.create_task(_renew(stand.leadership(stand.kube), reports.append))
+        await asyncio.sleep(1.5 * lease.RENEW_EVERY)
+        stand.clock.advance(DURATION + 1)
+        await asyncio.sleep(DURATION)
+        assert [leads for leads, _ in reports] == [True, True, False]
+        renewing.cancel()
+
+    run(scenario())
 
 
 async def test_the_lease_is_kept_while_the_main_loop_is_blocked(stand: Harness) -> None:
@@ -75,8 +100,9 @@ async def test_the_lease_is_kept_while_the_main_loop_is_blocked(stand: Harness) 
         assert await anext(tries)
         for _ in range(5):
             stand.clock.advance(DURATION - 1)
-            stand.wait_for_renewal()
-            stand.wait_for_renewal()
+            # The first renewal may have read the old time, and the second has only ended when the third begins.
+            for _ in range(3):
+                stand.wait_for_renewal()
             assert stand.lease.remaining() == DURATION
         assert await anext(tries)
     await stand.lease.release()

@@ -474,6 +474,23 @@ def test_only_repairs_run_while_the_deletion_of_a_pod_is_pending(stand: Harness)
     run(scenario())
 
 
+def test_scaling_up_waits_while_the_deletion_of_a_pod_is_pending(stand: Harness) -> None:
+    async def scenario() -> None:
+        await bootstrap(stand)
+        stand.kube.before = webhook = Webhook(stand, "delete", "Pod")
+        stand.pod(stand.members[1])["status"] = {"phase": "Failed"}
+        await stand.reconcile(3)
+        body = stand.kube.objects[Kind.CLUSTER, "shop", "orders"]
+        stand.kube.put(Kind.CLUSTER, {**body, "spec": {**body["spec"], "replicas": 5}})
+        await stand.reconcile(4)
+        assert stand.kube.named(Kind.CLAIM) == set(stand.members)
+        await webhook.release()
+        await stand.reconcile(4)
+        assert stand.kube.named(Kind.CLAIM) > set(stand.members)
+
+    run(scenario())
+
+
 def test_closing_the_reconciler_cancels_pending_steps(stand: Harness) -> None:
     async def scenario() -> None:
         await stand.reconcile(1)

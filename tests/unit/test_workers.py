@@ -14,6 +14,7 @@ from structlog.testing import capture_logs
 from etcd_operator.kube.errors import Conflict, KubeError, NotFound, ServerFailed, Unreachable
 from etcd_operator.metrics import Metrics
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.turns import AT_A_TIME
 from etcd_operator.workers import LAST_RETRY, RESYNC, Workers
 from tests.builders import cluster_json
 from tests.unit.fakes import FakeKube
@@ -179,6 +180,47 @@ def test_a_stuck_cluster_does_not_delay_other_clusters() -> None:
             await asyncio.sleep(21)
             assert len(stand.reconcilers["orders"].at) == 5
             assert len(stand.reconcilers["stuck"].at) == 1
+
+    run(scenario())
+
+
+def crowded() -> Harness:
+    """Return workers whose first reconciles fill all slots for five seconds. The clusters are named "000" and so on."""
+    stand = Harness()
+    for number in range(10 * AT_A_TIME):
+        stand.reconcilers[f"{number:03}"] = FakeReconciler([lambda: asyncio.sleep(0.5, NEVER)])
+    stand.exists(*stand.reconcilers)
+    return stand
+
+
+def test_a_limited_number_of_clusters_is_reconciled_at_the_same_time() -> None:
+    async def scenario() -> None:
+        stand = crowded()
+        async with stand.leading():
+            assert sum(len(each.at) for each in stand.reconcilers.values()) == AT_A_TIME
+
+    run(scenario())
+
+
+@pytest.mark.parametrize("name", ["200", "new"])
+def test_a_changed_cluster_gets_the_next_slot(name: str) -> None:
+    async def scenario() -> None:
+        stand = crowded()
+        async with stand.leading():
+            stand.workers.wake("shop", name)
+            await asyncio.sleep(1)
+            assert stand.reconcilers[name].at == pytest.approx([0.5])
+
+    run(scenario())
+
+
+def test_a_cluster_with_work_in_progress_gets_the_next_slot() -> None:
+    async def scenario() -> None:
+        stand = crowded()
+        stand.reconcilers["000"] = FakeReconciler([0.2, NEVER])
+        async with stand.leading():
+            await asyncio.sleep(1)
+            assert stand.reconcilers["000"].at == pytest.approx([0, 0.5])
 
     run(scenario())
 

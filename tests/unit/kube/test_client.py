@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import socket
+from unittest.mock import AsyncMock
 
-from etcd_operator.kube.client import DEAD_AFTER, READ_TIMEOUT, WRITE_TIMEOUT, open_socket
+import pytest
+
+from etcd_operator.kube.client import DEAD_AFTER, READ_TIMEOUT, WRITE_TIMEOUT, KubeClient, open_socket
+from etcd_operator.kube.errors import Unreachable
+from etcd_operator.resources.kinds import Kind
+from tests.unit.virtual_time import now, run
 
 
 def test_a_dead_connection_is_closed_long_before_the_timeout_of_a_write() -> None:
@@ -18,3 +25,27 @@ def test_a_dead_connection_is_closed_long_before_the_timeout_of_a_write() -> Non
 def test_a_write_may_take_as_long_as_the_api_server_allows() -> None:
     request_timeout = 60
     assert WRITE_TIMEOUT > request_timeout > READ_TIMEOUT
+
+
+def unresponsive_api() -> AsyncMock:
+    """Return an API client whose requests get no response."""
+
+    async def wait(*_args: object, **_kwargs: object) -> None:
+        await asyncio.Event().wait()
+
+    return AsyncMock(param_serialize=AsyncMock(return_value=("", "", {}, None, None)), call_api=AsyncMock(wraps=wait))
+
+
+def test_reads_and_writes_have_their_own_connections_and_timeouts() -> None:
+    async def scenario() -> None:
+        reads, writes = unresponsive_api(), unresponsive_api()
+        kube = KubeClient(reads, writes=writes, on_call=lambda *_: None)
+        with pytest.raises(Unreachable):
+            await kube.get(Kind.SERVICE, "shop", "orders")
+        assert now() == READ_TIMEOUT
+        with pytest.raises(Unreachable):
+            await kube.create(Kind.SERVICE, "shop", {})
+        assert now() == READ_TIMEOUT + WRITE_TIMEOUT
+        assert (reads.call_api.call_count, writes.call_api.call_count) == (1, 1)
+
+    run(scenario())
