@@ -17,6 +17,8 @@ ENVIRONMENT = {
     "GOFLAGS": "-mod=readonly",  # fail if go.sum doesn't list a module, and don't download it
     "GOWORK": "off",
 }
+FEWER_COLLECTIONS = {"GOGC": "400"}
+"""Saves the compiler a fifth of its time. The programs stay the same, so this isn't part of their key in the cache."""
 FLAGS = ("-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false")
 """Flags of `go build`. The linker drops debug information anyway; not generating it saves a sixth of the time."""
 
@@ -58,7 +60,7 @@ class GoModule:
             for program, package in self.programs.items():
                 run_logged(
                     ["go", "build", *FLAGS, f"-ldflags={flags}", "-o", into / program, package],
-                    cwd=MODULES / self.folder, env=ENVIRONMENT, log=log,
+                    cwd=MODULES / self.folder, env=ENVIRONMENT | FEWER_COLLECTIONS, log=log,
                 )  # fmt: skip
         for link in self.links:
             (into / link).symlink_to(next(iter(self.programs)))
