@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from tests.mutants.fork_server import TestProcess
     from tests.mutants.mutation import Mutation
 
-WITHIN = 600.0
+WITHIN = 1800.0
 """Default time limit for all mutations in seconds, more than two processors need."""
 
 TREE = Path(__file__).parents[2]
@@ -59,6 +59,7 @@ def main(arguments: Sequence[str] | None = None, *, tree: Path = TREE, known: Se
 
 def _try_all(chosen: Sequence[Mutation], copies: Sequence[tuple[Path, TestProcess]], *, until: float) -> list[Verdict]:
     """Return the verdicts in the order of `chosen`, and print each one at once. `until` is a monotonic time."""
+    verdicts: list[Verdict] = []
     free: SimpleQueue[tuple[Path, TestProcess]] = SimpleQueue()
     for each in copies:
         free.put(each)
@@ -68,11 +69,10 @@ def _try_all(chosen: Sequence[Mutation], copies: Sequence[tuple[Path, TestProces
             return Verdict(mutation, Outcome.UNDECIDED, "not started in time")
         copy_and_runner = free.get()
         try:
-            return judge(*copy_and_runner, mutation)
+            return judge(*copy_and_runner, mutation, tuple(verdicts))
         finally:
             free.put(copy_and_runner)
 
-    verdicts = []
     with ThreadPoolExecutor(len(copies)) as pool:
         for verdict in pool.map(judge_one, chosen):
             _print(_row(verdict))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import os
 import resource
@@ -79,6 +80,7 @@ def _serve() -> None:
 
 def _run(tests: list[str], output: IO[str]) -> None:
     """Run the tests in this fork, which ends afterwards, or when it exceeds its time limit."""
+    gc.disable()  # a collection would copy the memory of the parent
     resource.setrlimit(resource.RLIMIT_CPU, (CPU_LIMIT, CPU_LIMIT))
     signal.alarm(5 * CPU_LIMIT)
     os.dup2(output.fileno(), sys.stdout.fileno())

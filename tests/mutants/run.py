@@ -56,17 +56,20 @@ def copy(tree: Path, to: Path) -> None:
             shutil.copy2(tree / name, to / name)
 
 
-def judge(tree: Path, runner: TestProcess, mutation: Mutation) -> Verdict:
-    """Return whether a test notices that the guard is missing. The tests of the module itself run first, then others.
+def judge(tree: Path, runner: TestProcess, mutation: Mutation, earlier: Sequence[Verdict]) -> Verdict:
+    """Return whether a test notices that the guard is missing.
 
+    Files that have caught `earlier` mutations of the module run first, then the module's own tests, then all others.
     `tree` is the copy in which `runner` works. Its source is restored afterwards. Raises ValueError if the guard isn't
     found.
     """
     path = tree / PACKAGE / mutation.module
     source = path.read_text()
+    caught = (each for each in earlier if each.outcome is Outcome.CAUGHT and each.mutation.module == mutation.module)
+    likely = [each.by.partition("::")[0] for each in caught][::-1]
     _write(path, mutated(source, mutation))
     try:
-        own = _verdict(mutation, runner, _own_tests(tree, mutation))
+        own = _verdict(mutation, runner, tuple(dict.fromkeys((*likely, *_own_tests(tree, mutation)))))
         return own if own.outcome is not Outcome.SURVIVED else _verdict(mutation, runner, _wider_tests(tree))
     finally:
         _write(path, source)
