@@ -605,6 +605,12 @@ def test_alarms_of_the_backup_are_cleared_before_clients_connect() -> None:
     assert f"disarm alarms through {FIRST}" in steps_of(plan)
 
 
+def test_the_phase_changes_from_restoring_to_running() -> None:
+    observed = with_spec(joining(), replicas=1, bootstrap={"restore": restore_settings()})
+    assert decide(observed).action is Action.COMPLETE_RESTORE
+    assert status_of(observed)["phase"] == "Running"
+
+
 def test_alarms_of_a_running_cluster_are_not_cleared() -> None:
     observed = reporting(joining(3), FIRST, errors=("memberID:1 alarm:NOSPACE ",))
     plan = decide(with_record(observed, restore=replace(CHOSEN, phase=RestorePhase.COMPLETE)))
