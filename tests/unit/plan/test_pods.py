@@ -524,3 +524,13 @@ def test_a_replacement_may_run_on_the_node_of_the_member_that_it_replaces() -> N
     (preference,) = affinity["preferredDuringSchedulingIgnoredDuringExecution"]
     (condition,) = preference["podAffinityTerm"]["labelSelector"]["matchExpressions"]
     assert (condition["operator"], condition["values"]) == ("NotIn", [C])
+
+
+def test_a_joining_member_makes_room_for_a_voter_only_without_a_quorum_and_without_data() -> None:
+    observed = with_joining(an_observation(Stage.STABLE), D)
+    no_place = Problem(Cause.UNSCHEDULABLE, "0/3 nodes are available")
+    observed = having(observed, replace(observed.pods[ONE], running=False, problem=no_place))
+    assert deletions(decide(not_responding(observed))) == {f"delete Pod {D}"}
+    assert ensure_pods(cluster_state(not_responding(observed, ONE))) is None
+    started = having(observed, with_data(observed.secrets[D], {INITIAL_CLUSTER: BOOTSTRAP_DISABLED.encode()}))
+    assert deletions(decide(not_responding(started))) == set()
