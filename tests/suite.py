@@ -175,7 +175,8 @@ def _row(test: Test) -> str:
 
 
 def _minutes(seconds: float) -> str:
-    return f"{seconds // 60:5.0f}:{seconds % 60:02.0f}"
+    minutes, rest = divmod(round(seconds), 60)
+    return f"{minutes:5}:{rest:02}"
 
 
 def _print(text: bytes) -> None:
