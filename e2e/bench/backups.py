@@ -23,6 +23,7 @@ import grpc
 import pyrage
 from botocore.config import Config
 
+from e2e.bench.process import follow_peak_rss_mib
 from e2e.bench.results import Goal, Result, Run, median_of, ratio
 from e2e.cluster import binaries
 from e2e.support.writer import Writer
@@ -113,13 +114,14 @@ class Setup:
         opened = (os.POSIX_SPAWN_OPEN, 1, str(log), os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
         output = (opened, (os.POSIX_SPAWN_DUP2, 1, 2))
         process = os.posix_spawn(texts[0], texts, {**os.environ, **environment(self.store)}, file_actions=output)
+        peak = follow_peak_rss_mib(process)
         _, status, used = os.wait4(process, 0)
         assert os.waitstatus_to_exitcode(status) == exit_code, f"{' '.join(texts)}: {log.read_text()}"
         seconds = round(time.monotonic() - began, 2)
         return {
             "seconds": seconds,
             "cpu_seconds": round(used.ru_utime + used.ru_stime, 2),
-            "peak_rss_mib": used.ru_maxrss // 1024,
+            "peak_rss_mib": peak,
         }
 
     def client(self) -> Any:

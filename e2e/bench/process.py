@@ -1,6 +1,10 @@
-"""Reads the CPU time and memory of the operator's process, in its container, so that it works on any cluster."""
+"""Reads the CPU time and memory of processes. For the operator, this happens in its container, on any cluster."""
 
+import os
+import select
+from contextlib import suppress
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Self
 
 from deploy.render import NAMESPACE
@@ -42,3 +46,15 @@ def peak_rss_mib(status: str) -> float:
         if line.startswith("VmHWM:"):
             return round(int(line.split()[1]) / 1024, 1)
     raise NotMeasuredError("no VmHWM in /proc/<pid>/status: the process has ended")
+
+
+def follow_peak_rss_mib(child: int) -> float:
+    """Wait until a child process exits, and return the peak of its resident memory, except for its last 10 ms.
+
+    `ru_maxrss` can't be used: Linux starts it at the peak of the parent.
+    """
+    peak = 0.0
+    with os.fdopen(os.pidfd_open(child), "rb", buffering=0) as exited, suppress(NotMeasuredError):
+        while not select.select([exited], [], [], 0.01)[0]:
+            peak = peak_rss_mib(Path(f"/proc/{child}/status").read_text())
+    return peak
