@@ -78,8 +78,7 @@ def cni(node: Node) -> str:
     """Return the configuration of the Pod network: a bridge for the node's subnet. Routes connect the nodes."""
     ipam = {"type": "host-local", "ranges": [[{"subnet": str(node.pods)}]], "routes": [{"dst": "0.0.0.0/0"}]}
     bridge = {"type": "bridge", "bridge": "cni0", "isGateway": True, "hairpinMode": True, "ipam": ipam}
-    ports = {"type": "portmap", "capabilities": {"portMappings": True}}
-    return _json({"cniVersion": "0.4.0", "name": "pods", "plugins": [bridge, ports]})
+    return _json({"cniVersion": "0.4.0", "name": "pods", "plugins": [bridge]})
 
 
 def containerd() -> str:

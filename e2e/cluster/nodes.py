@@ -42,8 +42,10 @@ def create(settings: Settings, node: Node) -> None:
     container.with_envs(
         APISERVER=str(settings.control_plane.address),
         PODS=str(settings.pods),
-        # Kubernetes is written in Go. Collecting its garbage less often saves processor time.
+        # Kubernetes is written in Go. It needs less processor time if it collects garbage less often, and if its
+        # threads don't wake each other up on other processors.
         GOGC="400",
+        GOMAXPROCS="1",
         PATH=":".join([*programs, "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"]),
     )
     container.with_volume_mapping(builds.KUBERNETES.build(), "/opt/kubernetes")

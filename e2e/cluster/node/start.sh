@@ -59,6 +59,10 @@ prepare_files() {
   [ -s /etc/machine-id ] || tr -d - < /proc/sys/kernel/random/uuid > /etc/machine-id
 }
 
+# Each busy Go program wakes up every 20 microseconds to check its threads, which is expensive on a virtual machine.
+# All processes of the node inherit that their timers may fire half a millisecond late.
+prepare_timers() { echo 500000 > /proc/self/timerslack_ns; }
+
 apiserver_listens() { (: < "/dev/tcp/$APISERVER/6443") 2> /dev/null; }
 
 # keep <now|later> <name> <command>: restart a program whenever it ends.
@@ -80,5 +84,6 @@ protect_kernel_settings
 prepare_cgroups
 prepare_network
 prepare_files
+prepare_timers
 while read -r when name command; do keep "$when" "$name" "$command" & done < /etc/node/services
 wait
