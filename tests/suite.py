@@ -1,7 +1,7 @@
 """Runs the whole test suite (`make test`), and prints how long each part and the slowest tests took.
 
-Each part is a target of the Makefile. Tests with real processes mostly wait, so other parts run at the same time. After
-a failure no further part starts.
+Each part is a target of the Makefile. The simulation uses the processor time that the others leave while they wait.
+After a failure no further part starts.
 """
 
 from __future__ import annotations
@@ -22,14 +22,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
     from concurrent.futures import Executor, Future
 
-SEQUENCE = ("lint", "unit", "scenarios", "serial-scenarios")
-"""Parts that run one after the other."""
+SEQUENCE = ("lint", "unit", "scenarios", "integration", "serial-scenarios")
+"""Parts that run one after the other. Beside the integration tests, a backup Job takes several times as long."""
 
-BESIDE = {"scenarios": "simulation", "serial-scenarios": "integration"}
-"""Parts that start together with a part of the sequence. Their output is printed at the end."""
-
-LOW_PRIORITY = "simulation"
-"""The part that gets only the processor time that all others leave."""
+BESIDE = {"scenarios": "simulation"}
+"""Parts that start with a part of the sequence, and have the lowest priority. Their output is printed at the end."""
 
 REPORTS = Path("build/tests")
 """Contains the output of each part (.log) and pytest's report on it (.xml, see the Makefile)."""
@@ -87,7 +84,7 @@ class Part:
             ) as process,
         ):
             self.process = process
-            if self.target == LOW_PRIORITY:
+            if self.beside:
                 _lower_priority(process.pid)
             assert process.stdout is not None
             while printed := os.read(process.stdout.fileno(), 65536):
