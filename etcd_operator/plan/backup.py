@@ -32,7 +32,7 @@ REPEATED_FOR = timedelta(hours=2)
 Something may be deleting every Pod.
 """
 
-POD_ENDS_WITHIN = timedelta(seconds=30)
+POD_ENDS_WITHIN = timedelta(seconds=10)
 """How long after its deadline a Pod has ended, unless its node is unreachable."""
 
 LOST = "its Pod was deleted before the operator could read the result"
