@@ -12,7 +12,7 @@ from rich.syntax import Syntax
 from e2e.cluster import Cluster, LocalClusterError, current
 from e2e.cluster.local import LocalCluster
 from e2e.cluster.operator_image import REF
-from e2e.demo import application, backup, restore
+from e2e.demo import application, backup, disaster
 from e2e.demo.cluster import ORDERS, DemoError, Orders, version
 from e2e.demo.view import view
 from e2e.support.kube import Json, Kube, KubeError
@@ -90,7 +90,7 @@ def _back_up(console: Console, cluster: Cluster, orders: Orders) -> None:
     console.print(
         "The EtcdBackupStore prod uses an S3 server in the same namespace. These lines are added to the spec:\n"
     )
-    console.print(Syntax(yaml.safe_dump({"backup": backup.SETTINGS}), "yaml", background_color="default"))
+    console.print(Syntax(yaml.safe_dump(backup.SETTINGS), "yaml", background_color="default"))
     backup.take(cluster, orders.kube, orders.namespace, orders.name)
     for arguments in (["get", "etcdbackups"], ["get", "etcd", orders.name]):
         printed = orders.kube.kubectl(*arguments, f"--namespace={orders.namespace}")
@@ -99,11 +99,10 @@ def _back_up(console: Console, cluster: Cluster, orders: Orders) -> None:
 
 def _restore(console: Console, orders: Orders) -> None:
     console.rule("Everything is lost, and comes back")
-    for command, printed in restore.lose(orders.kube, orders.namespace, orders.name).items():
+    for command, printed in disaster.lose(orders.kube, orders.namespace, orders.name).items():
         _command(console, command, printed)
-    console.print("The same manifest is applied again, with these lines:\n")
-    console.print(Syntax(yaml.safe_dump({"bootstrap": restore.SETTINGS}), "yaml", background_color="default"))
-    restore.apply(orders.kube, orders.namespace)
+    console.print("The same manifest is applied again.\n")
+    backup.apply(orders.kube, orders.namespace)
     with view(console) as shown:
         seconds = orders.watch(shown)
     secret, image = orders.status()["clientSecret"], f"gcr.io/etcd-development/etcd:v{version()}"
