@@ -3,6 +3,8 @@
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
 
 import pyrage
 import pytest
@@ -18,13 +20,20 @@ from e2e.support.operator import Operator
 from e2e.support.store import Store, secret
 from e2e.support.waiting import eventually
 from etcd_operator.api import API_VERSION
+from etcd_operator.resources.names import CLIENT_PORT
+from etcd_operator.resources.ownership import CLUSTER, SERVING
 from etcd_operator.resources.restore_pod import IDENTITY_KEY, RESTORES
+from tests.integration import restored_apiserver
+from tests.integration.apiserver import ApiServer
 
 IDENTITY = pyrage.x25519.Identity.generate()
 ENCRYPTION: Json = {"recipients": [str(IDENTITY.to_public())]}
 SOURCE: Json = {"storeName": "prod", "identitySecretName": "backup-key"}
 RESTORE: Json = {"restore": {**SOURCE, "ifMissing": "StartEmpty"}}
 BACKUP: Json = {"storeName": "prod"}
+APART = 7
+"""Seconds between the starts of restores that are interrupted together."""
+
 KEYS = [f"key-{number}" for number in range(50)]
 
 
@@ -172,6 +181,24 @@ def test_a_restore_in_another_namespace_reports_a_wrong_key_and_an_outage_of_the
     _has_the_data(copy)
 
 
+def test_a_kubernetes_api_server_continues_after_its_etcd_is_restored(
+    orders: EtcdCluster, kube: Kube, namespace: str, tmp_path: Path
+) -> None:
+    """It runs on this machine without the cluster's DNS, so it uses a Service whose address outlives the cluster."""
+    Store(kube, orders.namespace).offer(namespace)
+    etcd = EtcdCluster(kube, namespace)
+    bootstrap = {"restore": {"storeName": "prod", "ifMissing": "StartEmpty"}}
+    apply = partial(etcd.apply, replicas=1, bootstrap=bootstrap, backup=BACKUP, tls={"client": "Off"})
+    apply().becomes_healthy()
+    spec = {"selector": {CLUSTER: etcd.name, SERVING: "true"}, "ports": [{"port": CLIENT_PORT}]}
+    address = kube.create(Kind.SERVICE, namespace, {"metadata": {"name": "fixed"}, "spec": spec})["spec"]["clusterIP"]
+    with ApiServer.built(tmp_path, external_etcd=f"http://{address}:{CLIENT_PORT}") as server:
+        revision = restored_apiserver.write_around(server, partial(_back_up, etcd, "kubernetes"))
+        _lose(etcd)
+        apply().becomes_healthy()
+        restored_apiserver.continues(server, old=revision, new=etcd.status()["restore"]["newRevision"])
+
+
 @pytest.mark.repeated("pause", (0.5, 1, 1.5, 2, 2.5, 3, 4), few=(2,))
 def test_a_restore_completes_even_if_its_pods_are_deleted(orders: EtcdCluster, pause: float) -> None:
     _lose(orders)
@@ -220,24 +247,31 @@ def test_a_new_operator_repairs_and_restarts_a_restored_cluster_without_its_stor
 
 @pytest.mark.serial
 @pytest.mark.usefixtures("nodes", "powered")
-@pytest.mark.repeated("seconds", range(20), few=(1, 7, 15))
+@pytest.mark.repeated("seconds", range(APART), few=(1,))
 def test_another_member_is_restored_if_the_node_of_the_first_one_loses_power(
-    orders: EtcdCluster, cluster: Cluster, kube: Kube, seconds: float
+    orders: EtcdCluster, cluster: Cluster, kube: Kube, namespace: str, seconds: float
 ) -> None:
+    """The power fails `seconds` after the last of three restores has started, so each one is at another stage."""
     # The first node has the API server, and the store's node has the backups.
     store = kube.get(Kind.POD, orders.namespace, "s3")["spec"]["nodeName"]
     lost = next(node for node in cluster.nodes[1:] if node != store)
     others = [node for node in cluster.nodes if node != lost]
-    _lose(orders)
+    Store(kube, orders.namespace).offer(namespace)
+    kube.apply(secret("backup-key", {IDENTITY_KEY: str(IDENTITY)}), namespace=namespace)
+    bootstrap = {"restore": {**SOURCE, "path": f"{orders.namespace}/{orders.name}"}}
+    copies = [EtcdCluster(kube, namespace, name) for name in ("first", "second", "third")]
     kube.kubectl("cordon", *others)
-    # No second member fits on the node. Otherwise the restore could complete, and the cluster would lose its quorum.
-    orders.apply(bootstrap=RESTORE, backup=BACKUP, pod=one_pod_per("kubernetes.io/hostname"))
-    eventually(lambda: _a_member_is_on(orders, lost))
-    time.sleep(seconds)
+    for copy, pause in zip(copies, (APART, APART, seconds), strict=True):
+        # No second member fits on the node. Otherwise the restore could complete, and then the quorum would be lost.
+        copy.apply(bootstrap=bootstrap, pod=one_pod_per("kubernetes.io/hostname", of=copy.name))
+        eventually(partial(_a_member_is_on, copy, lost))
+        time.sleep(pause)
     cluster.power_off(lost)
-    orders.change(pod={"affinity": None})
+    for copy in copies:
+        copy.change(pod={"affinity": None})
     kube.kubectl("uncordon", *others)
-    _has_the_data(orders)
+    for copy in copies:
+        _has_the_data(copy)
 
 
 def _a_member_is_on(orders: EtcdCluster, node: str) -> None:

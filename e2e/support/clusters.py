@@ -29,9 +29,9 @@ def manifest(name: str = "orders", *, replicas: int = 3, version: str = VERSION,
     }
 
 
-def one_pod_per(label: str) -> Json:
-    """Return a `spec.pod` with which nodes that have the same value of `label` run only one Pod of "orders"."""
-    apart = {"labelSelector": {"matchLabels": {CLUSTER: "orders"}}, "topologyKey": label}
+def one_pod_per(label: str, *, of: str = "orders") -> Json:
+    """Return a `spec.pod` with which nodes that have the same value of `label` run only one Pod of a cluster."""
+    apart = {"labelSelector": {"matchLabels": {CLUSTER: of}}, "topologyKey": label}
     return {"affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}}
 
 

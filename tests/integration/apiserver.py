@@ -59,12 +59,13 @@ class ApiServer:
     """A kube-apiserver in `directory`, started and stopped as a context manager.
 
     Tests can also `stop` and `start` it: objects and address stay the same. Authorization is RBAC, and `token` belongs
-    to an administrator.
+    to an administrator. With `external_etcd`, a URL, it doesn't start an etcd of its own.
     """
 
     directory: Path
     apiserver: Path
     etcd: Path
+    external_etcd: str = ""
     token: str = field(default_factory=lambda: secrets.token_hex(16))
     port: int = 0
     etcd_port: int = 0
@@ -72,9 +73,9 @@ class ApiServer:
     _processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
 
     @classmethod
-    def built(cls, directory: Path) -> Self:
+    def built(cls, directory: Path, *, external_etcd: str = "") -> Self:
         """Return an API server of the version that the local cluster runs. It is built if it isn't cached."""
-        return cls(directory, apiserver=binaries.ensure("kube-apiserver"), etcd=binaries.ensure("etcd"))
+        return cls(directory, binaries.ensure("kube-apiserver"), binaries.ensure("etcd"), external_etcd)
 
     @property
     def url(self) -> str:
@@ -160,7 +161,8 @@ class ApiServer:
         self.port, self.etcd_port, self.etcd_peer_port = free_ports(3)
         self.kubeconfig.write_text(yaml.safe_dump(self._kubeconfig()))
         try:
-            self._start_etcd()
+            if not self.external_etcd:
+                self._start_etcd()
             self.start()
         except BaseException:
             self.__exit__(None, None, None)
@@ -184,7 +186,7 @@ class ApiServer:
                 f"--secure-port={self.port}",
                 f"--tls-cert-file={self.directory}/serving.crt",
                 f"--tls-private-key-file={self.directory}/serving.key",
-                f"--etcd-servers=http://127.0.0.1:{self.etcd_port}",
+                f"--etcd-servers={self.external_etcd or f'http://127.0.0.1:{self.etcd_port}'}",
                 f"--token-auth-file={self.directory}/tokens.csv",
                 "--authorization-mode=RBAC",
                 "--service-account-issuer=https://kubernetes.default.svc",

@@ -26,8 +26,8 @@ from etcd_operator.resources.flags import DATA_DIR
 from etcd_operator.resources.pod import Restart
 from etcd_operator.resources.restore_pod import DEFRAGMENT, PUBLISH, RESTORE, restore_pod
 from etcd_operator.startcheck import publish
-from tests.integration import rendered
-from tests.integration.apiserver import ApiServer, RefusedError
+from tests.integration import rendered, restored_apiserver
+from tests.integration.apiserver import ApiServer
 from tests.integration.backup import etcd_process
 from tests.integration.etcd_servers import until as answer
 from tests.integration.kubelet import DEADLINE
@@ -221,35 +221,12 @@ async def test_a_snapshot_of_a_full_database_accepts_writes_once_it_is_defragmen
 def test_a_running_api_server_continues_with_the_restored_data(
     version: str, cluster: Cluster, kubelet: Kubelet, tmp_path: Path
 ) -> None:
-    """No cache of the API server keeps objects that are newer than the backup, and old watches get an error."""
-    minor, maps = version.rpartition(".")[0], "/api/v1/namespaces/default/configmaps"
-    snapshot = tmp_path / "snapshot.db"
+    minor, snapshot = version.rpartition(".")[0], tmp_path / "snapshot.db"
     with ApiServer.built(tmp_path / "kubernetes") as server:
-        server.request("POST", maps, {"metadata": {"name": "old"}})
         etcd = etcd_process.Cluster(minor, (f"http://127.0.0.1:{server.etcd_port}",))
-        etcd.ctl("snapshot", "save", str(snapshot))
-        watched = server.request("POST", maps, {"metadata": {"name": "lost"}})["metadata"]["resourceVersion"]
-
-        attempt = Attempt(cluster, kubelet, snapshot, int(watched))
+        revision = restored_apiserver.write_around(server, lambda: etcd.ctl("snapshot", "save", str(snapshot)))
+        attempt = Attempt(cluster, kubelet, snapshot, revision)
         assert attempt.start().wait(DEADLINE) == 0
         assert attempt.publish(tmp_path / "log") == 0
         server.replace_data(attempt.data)
-
-        def names(query: str) -> list[str]:
-            return [found["metadata"]["name"] for found in server.request("GET", f"{maps}?{query}")["items"]]
-
-        cached = "resourceVersion=0"
-
-        def is_restored() -> bool:
-            try:
-                return server.serves(maps) and "lost" not in names(cached)
-            except RefusedError:  # the API server may begin to refill its cache at any time
-                return False
-
-        until(is_restored, "the cache has the restored data", seconds=DEADLINE)
-        assert "old" in names(cached)
-        assert names(cached) == names("")
-        expired = server.request("GET", f"{maps}?watch=1&timeoutSeconds=5&resourceVersion={watched}")
-        assert (expired["type"], expired["object"]["reason"]) == ("ERROR", "Expired")
-        created = server.request("POST", maps, {"metadata": {"name": "new"}})
-        assert int(created["metadata"]["resourceVersion"]) >= attempt.revision
+        restored_apiserver.continues(server, old=revision, new=attempt.revision, within=DEADLINE)
