@@ -120,7 +120,7 @@ def encode_endpoint(at: Endpoint) -> dict[str, Any]:
 
 
 def decode_endpoint(data: dict[str, Any]) -> Endpoint:
-    """Return the endpoint that `packed` encoded."""
+    """Return the endpoint that `encode_endpoint` has encoded."""
     if "tls" not in data:
         return Endpoint(data["member"], data["address"], None)
     files = {name: b64decode(pem) for name, pem in data["tls"].items()}
