@@ -44,6 +44,14 @@ SMALL: Final = 64
 
 _QUOTA: Final = 4 * 1024**3
 
+_PHASES: Final = (
+    ("volume and download", "backup_found", "downloaded", "download_seconds"),
+    ("etcdutl", "downloaded", "etcdutl_ended", "etcdutl_seconds"),
+    ("first and second member", "etcdutl_ended", "accepts_clients", "learner_seconds"),
+    ("third member", "accepts_clients", "end", "learner_seconds"),
+)
+"""The title of each phase, the stages at which it starts and ends, and its unavoidable part in the baseline."""
+
 
 def measure(bench: Bench) -> Result:
     """Restore both databases in each run, and measure the baseline."""
@@ -57,12 +65,21 @@ def measure(bench: Bench) -> Result:
                 f"run {number}: first write after {large['write_seconds']:.1f} s, {VOTERS} voters after "
                 f"{large['seconds']:.1f} s, with {SMALL} MiB after {small['seconds']:.1f} s"
             )
+            for line in _phases(ours[-1], baseline[-1]):
+                bench.console.print(f"  {line}")
     figures = {
         "write_seconds": median_of(ours, "write_seconds"),
         "seconds": median_of(ours, "seconds"),
         "small_ratio": ratio(ours, baseline, of="small_seconds", over="seconds"),
     }
     return Result("restore", ours, baseline, figures)
+
+
+def _phases(run: Run, baseline: Run) -> Iterator[str]:
+    """Yield a line for each phase of a restore, with its duration and its unavoidable part."""
+    stages = {**run["stages_seconds"], "end": run["seconds"]}
+    for title, start, end, part in _PHASES:
+        yield f"{title}: {stages[end] - stages[start]:.1f} s; without Kubernetes: {baseline[part]:.1f} s"
 
 
 SCENARIO = Scenario(
