@@ -1,5 +1,6 @@
 """A deleted cluster comes back from its backup under the same name, with the same manifest."""
 
+import socket
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -192,11 +193,19 @@ def test_a_kubernetes_api_server_continues_after_its_etcd_is_restored(
     apply().becomes_healthy()
     spec = {"selector": {CLUSTER: etcd.name, SERVING: "true"}, "ports": [{"port": CLIENT_PORT}]}
     address = kube.create(Kind.SERVICE, namespace, {"metadata": {"name": "fixed"}, "spec": spec})["spec"]["clusterIP"]
+    # A connection that is opened before kube-proxy knows the Service hangs, and the API server would exit.
+    eventually(lambda: _accepts_connections(address))
     with ApiServer.built(tmp_path, external_etcd=f"http://{address}:{CLIENT_PORT}") as server:
         revision = restored_apiserver.write_around(server, partial(_back_up, etcd, "kubernetes"))
         _lose(etcd)
         apply().becomes_healthy()
         restored_apiserver.continues(server, old=revision, new=etcd.status()["restore"]["newRevision"])
+
+
+def _accepts_connections(address: str) -> None:
+    with socket.socket() as connection:
+        connection.settimeout(1)
+        assert connection.connect_ex((address, CLIENT_PORT)) == 0, f"{address} doesn't accept connections"
 
 
 @pytest.mark.repeated("pause", (0.5, 1, 1.5, 2, 2.5, 3, 4), few=(2,))
