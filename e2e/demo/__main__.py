@@ -30,14 +30,19 @@ def demo(
     ] = None,
     namespace: Annotated[str, typer.Option(help="The namespace for the etcd cluster.")] = "default",
 ) -> None:
-    """Start everything, show and use the cluster, and print what to try next. It can be run again."""
+    """Start everything, show and use the cluster, and print what to try next. It can be repeated locally."""
     console = Console(highlight=False)
     cluster = current()
     _choose_image(cluster, image)
     cluster.start(etcd=[version()])
     kube = Kube(cluster.kubeconfig)
-    Operator.install(cluster, kube)
     orders = Orders(kube, namespace)
+    if not isinstance(cluster, LocalCluster) and orders.exists():
+        raise DemoError(
+            f"the EtcdCluster {namespace}/{orders.name} exists, and the demo would delete it with its volumes: "
+            "run `python -m e2e.demo --namespace NAME` with an empty namespace"
+        )
+    Operator.install(cluster, kube)
     seconds = _create(console, orders)
     _use(console, orders, orders.status())
     _back_up(console, cluster, orders)
