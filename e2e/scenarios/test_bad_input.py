@@ -3,7 +3,8 @@
 Each member needs a node of its own, and there are three nodes.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from itertools import cycle
 
 import pytest
 
@@ -302,30 +303,33 @@ def _previous_members_serve(orders: EtcdCluster, members: tuple[str, ...]) -> No
 
 
 def _add(orders: EtcdCluster, name: str, *options: str) -> str:
-    """Add a member with etcdctl and return its ID.
-
-    etcd rejects changes for some seconds after another one, and a call that times out may still take effect. So the
-    member list decides whether to try again.
-    """
+    """Add a member with etcdctl and return its ID."""
     at = orders.members()[0]
-
-    def add() -> str:
-        if ELSEWHERE not in _listed(orders, at):
-            etcdctl(orders, "member", "add", name, f"--peer-urls={ELSEWHERE}", *options, member=at)
-        return _listed(orders, at)[ELSEWHERE]
-
-    return eventually(add, every=1)
+    arguments = ("add", name, f"--peer-urls={ELSEWHERE}", *options)
+    _change_members(orders, *arguments, done=lambda: ELSEWHERE in _listed(orders, at))
+    return _listed(orders, at)[ELSEWHERE]
 
 
 def _remove(orders: EtcdCluster, identifier: str, *, member: str) -> None:
-    """Remove a member with etcdctl in the Pod of `member`. Try again as `_add` does."""
+    """Remove a member with etcdctl, and wait until `member` no longer lists it."""
     assert identifier in _listed(orders, member).values(), f"{identifier} was removed already"
+    _change_members(orders, "remove", identifier, done=lambda: identifier not in _listed(orders, member).values())
 
-    def remove() -> None:
-        if identifier in _listed(orders, member).values():
-            etcdctl(orders, "member", "remove", identifier, member=member)
 
-    eventually(remove, every=1)
+def _change_members(orders: EtcdCluster, *arguments: str, done: Callable[[], bool]) -> None:
+    """Run `etcdctl member` in one Pod after the other, until `done`.
+
+    A member may reject all changes because it wrongly considers a peer disconnected (etcd-io/etcd#14523). A call that
+    times out may still take effect, so its result doesn't tell whether to try again.
+    """
+    members = cycle(orders.members())
+
+    def change() -> None:
+        if not done():
+            etcdctl(orders, "member", *arguments, member=next(members))
+            assert done()
+
+    eventually(change, every=1)
 
 
 def _listed(orders: EtcdCluster, member: str) -> dict[str, str]:
