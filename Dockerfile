@@ -26,7 +26,9 @@ FROM ${BASE}
 COPY --from=dependencies /opt/etcd-operator /opt/etcd-operator
 COPY --from=project /project /opt/etcd-operator
 # gRPC would write its own lines to the log, and each of its threads would get its own heap.
+# The Kubernetes client can't be imported without HOME, which crun doesn't set for a user without a name.
 ENV PATH=/opt/etcd-operator/bin:/usr/local/bin:/usr/bin:/bin \
+    HOME=/ \
     PYTHONUNBUFFERED=1 \
     PYTHONDONTWRITEBYTECODE=1 \
     GRPC_VERBOSITY=NONE \

@@ -24,3 +24,11 @@ def test_both_programs_start_although_files_were_removed_from_the_image(image: s
     assert b"Usage" in engine.client().containers.run(
         image, ["--help"], entrypoint=program, network="none", remove=True
     )
+
+
+@pytest.mark.parametrize("program", ["etcd-operator", "etcd-backup"])
+def test_both_programs_start_without_the_variables_that_a_runtime_adds(image: str, program: str) -> None:
+    own = engine.client().images.get(image).attrs["Config"]["Env"]
+    assert b"Usage" in engine.client().containers.run(
+        image, ["--ignore-environment", *own, program, "--help"], entrypoint="env", network="none", remove=True
+    )
