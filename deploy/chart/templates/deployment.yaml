@@ -93,6 +93,8 @@ spec:
         - maxSkew: 1
           topologyKey: {{ . }}
           whenUnsatisfiable: ScheduleAnyway
+          {{- /* If the old replicas counted during an upgrade, both new ones could end up on the same node. */}}
+          matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels:
               {{- include "etcd-operator.selector" $ | nindent 14 }}
