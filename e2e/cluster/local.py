@@ -214,6 +214,10 @@ class LocalCluster:
         path = '{.items[*].status.conditions[?(@.type=="Ready")].status}'
         if self.kubectl("get", "nodes", f"-ojsonpath={path}").split() != ["True"] * len(self.nodes):
             return False
+        # These taints are removed seconds after a node is Ready. Until then, new Pods crowd onto the other nodes.
+        taints = self.kubectl("get", "nodes", "-ojsonpath={.items[*].spec.taints[*].key}").split()
+        if {"node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"}.intersection(taints):
+            return False
         # The Ready condition of a node that lost power stays True for seconds. Its kubelet renews its Lease only after
         # it has started again.
         leases = self.kubectl(

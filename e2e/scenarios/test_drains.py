@@ -102,9 +102,13 @@ def evict(orders: EtcdCluster, member: str) -> None:
 
 
 def _without_other_clusters(orders: EtcdCluster) -> str:
-    """Return the option that excludes other clusters' Pods: their disruption budgets could block the drain."""
+    """Return the option that excludes other clusters' Pods, and the Pods that delete their volumes.
+
+    The disruption budgets of the former could block the drain. The latter can appear at any time, and have no owner.
+    """
     found = {pod["metadata"]["labels"][CLUSTER_UID] for pod in orders.kube.list(Kind.POD, labels=CLUSTER_UID)}
-    return f"--pod-selector={CLUSTER_UID} notin ({', '.join(sorted(found - {orders.uid()})) or 'none'})"
+    others = ", ".join(sorted(found - {orders.uid()})) or "none"
+    return f"--pod-selector=app!=local-path-helper,{CLUSTER_UID} notin ({others})"
 
 
 def _budget_allows(orders: EtcdCluster, number: int) -> None:
@@ -116,7 +120,7 @@ def _budget_allows(orders: EtcdCluster, number: int) -> None:
 
 
 def _all_pods_have_an_owner(kube: Kube, node: str) -> None:
-    """Check that all Pods on the node have an owner. Pods that empty volumes have none, and a drain fails for them."""
+    """Check that all Pods on the node have an owner. A drain fails for those that earlier scenarios left."""
     pods = kube.list(Kind.POD, fields=f"spec.nodeName={node},status.phase!=Succeeded,status.phase!=Failed")
     unowned = [pod["metadata"]["name"] for pod in pods if not pod["metadata"].get("ownerReferences")]
     assert not unowned, f"Pods without an owner: {', '.join(unowned)}"

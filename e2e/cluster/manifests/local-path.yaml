@@ -97,6 +97,8 @@ data:
     kind: Pod
     metadata:
       name: helper
+      labels:
+        app: local-path-helper
     spec:
       priorityClassName: system-node-critical
       tolerations:
