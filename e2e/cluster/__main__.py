@@ -8,6 +8,7 @@ import typer
 
 from e2e.cluster import LocalClusterError, binaries, cache, current, engine, operator_image, progress
 from e2e.cluster.local import LocalCluster, prepare
+from e2e.cluster.settings import Settings
 from e2e.cluster.versions import MINOR_VERSIONS
 
 app = typer.Typer(no_args_is_help=True, add_completion=False, pretty_exceptions_enable=False, help=__doc__)
@@ -26,8 +27,10 @@ def up() -> None:
 def down(
     *, engine_too: Annotated[bool, typer.Option("--all", help="Also stop the Docker engine that `up` started.")] = False
 ) -> None:
-    """Remove the cluster and all its data. Cached programs and images are kept."""
-    LocalCluster().stop()
+    """Remove the cluster and its extra clusters, with all their data. Cached programs and images are kept."""
+    settings = Settings.from_environment()
+    for each in (settings, *settings.extra_clusters):
+        LocalCluster(each).stop()
     if engine_too:
         engine.stop()
 

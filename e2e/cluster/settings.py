@@ -40,6 +40,20 @@ class Settings:
             services=IPv4Network(os.environ.get("LOCAL_CLUSTER_SERVICES", "10.200.0.0/16")),
         )
 
+    def extra_cluster(self, number: int) -> "Settings":
+        """Return the settings of an additional cluster. Extra cluster 1 uses 10.209.0.0 for 10.199.0.0, and so on."""
+
+        def moved(network: IPv4Network) -> IPv4Network:
+            return IPv4Network((network.network_address + number * 10 * 2**16, network.prefixlen))
+
+        return Settings(f"{self.name}-extra{number}", moved(self.node_network), moved(self.pods), moved(self.services))
+
+    @property
+    def extra_clusters(self) -> list["Settings"]:
+        """The settings of the additional clusters that exist."""
+        folders = self.state.parent.glob(f"{self.name}-extra*")
+        return [self.extra_cluster(int(folder.name.rpartition("extra")[2])) for folder in folders]
+
     @property
     def nodes(self) -> tuple[Node, ...]:
         """All nodes. The first one is the control plane, and also runs Pods."""

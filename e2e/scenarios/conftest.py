@@ -1,4 +1,4 @@
-"""All scenarios share one Kubernetes and one installed operator. Each has a namespace of its own."""
+"""Scenarios share a Kubernetes and its installed operator. Each has a namespace of its own."""
 
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
@@ -8,6 +8,8 @@ from typing import Any
 import pytest
 
 from e2e.cluster import Cluster, ExistingClusterError, cache, current
+from e2e.cluster.local import LocalCluster
+from e2e.cluster.settings import Settings
 from e2e.support import report
 from e2e.support.clusters import EtcdCluster
 from e2e.support.kube import Kube
@@ -21,7 +23,8 @@ Once = Callable[[str, Callable[[], object]], None]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add `--soak`."""
+    """Add `--soak` and `--kubernetes-per-worker`."""
+    parser.addoption("--kubernetes-per-worker", action="store_true", help="start a local Kubernetes for each worker")
     parser.addoption("--soak", action="store_true", help="run all repetitions, which takes hours instead of minutes")
 
 
@@ -79,14 +82,22 @@ def _skip_on_existing_cluster() -> Iterator[None]:
 
 
 @pytest.fixture(scope="session")
-def once(tmp_path_factory: pytest.TempPathFactory, worker_id: str) -> Once:
-    """Return a function that does something in only one worker of this run. The other workers wait until it is done."""
+def kubernetes_number(pytestconfig: pytest.Config, worker_id: str) -> int:
+    """0 if this worker uses the usual Kubernetes, or else the number of its extra one."""
+    if worker_id == "master" or not pytestconfig.getoption("kubernetes_per_worker"):
+        return 0
+    return int(worker_id.removeprefix("gw"))
+
+
+@pytest.fixture(scope="session")
+def once(tmp_path_factory: pytest.TempPathFactory, worker_id: str, kubernetes_number: int) -> Once:
+    """Return a function that does something once for each Kubernetes of this run, in one worker at a time."""
     mine = tmp_path_factory.getbasetemp()
     shared = mine if worker_id == "master" else mine.parent
 
     def do(what: str, work: Callable[[], object]) -> None:
         with cache.lock(f"scenarios-{what}"):
-            done = shared / f"{what}.done"
+            done = shared / f"{what}-{kubernetes_number}.done"
             if not done.exists():
                 work()
                 done.touch()
@@ -95,11 +106,17 @@ def once(tmp_path_factory: pytest.TempPathFactory, worker_id: str) -> Once:
 
 
 @pytest.fixture(scope="session")
-def cluster(once: Once) -> Cluster:
-    """The Kubernetes in $KUBECONFIG, or else the local one. It is running."""
-    cluster = current()
-    once("cluster", cluster.start)
-    return cluster
+def cluster(once: Once, kubernetes_number: int) -> Iterator[Cluster]:
+    """The Kubernetes in $KUBECONFIG, or else a local one. It is running. An extra one is removed afterwards."""
+    if kubernetes_number:
+        extra = LocalCluster(Settings.from_environment().extra_cluster(kubernetes_number))
+        extra.start()
+        yield extra
+        extra.stop()
+    else:
+        usual = current()
+        once("cluster", usual.start)
+        yield usual
 
 
 @pytest.fixture(scope="session")
@@ -143,6 +160,13 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     for title, text in terminalreporter.config.stash.get(REMAINING, ()):
         terminalreporter.section(f"not deleted in time: {title}")
         terminalreporter.write_line(text)
+
+
+@pytest.fixture(autouse=True)
+def recovered_operator(operator: Operator, request: pytest.FixtureRequest) -> None:
+    """Start a serial scenario only after the operator has recovered from the previous one."""
+    if request.node.get_closest_marker("serial"):
+        operator.becomes_ready()
 
 
 @pytest.fixture

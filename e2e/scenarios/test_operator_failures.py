@@ -15,7 +15,7 @@ def test_a_cluster_is_created_even_if_the_operator_is_killed_at_any_moment(
 ) -> None:
     """The active operator is killed after `writes` of the about 40 writes that it takes to create a cluster."""
     operator.becomes_idle()
-    leader, holder = operator.leader(), operator.holder()
+    leader = operator.leader()
     before = operator.writes(leader)
     orders.apply()
 
@@ -23,11 +23,9 @@ def test_a_cluster_is_created_even_if_the_operator_is_killed_at_any_moment(
         assert operator.writes(leader) - before >= writes, f"fewer than {writes} writes yet"
 
     eventually(enough_writes, every=0.01)
-    operator.signal(leader, "SIGKILL")
+    operator.kill_leader()
     orders.becomes_healthy()
     has_exactly(orders, 3)
-    assert operator.holder() != holder
-    operator.replace_pod(leader)
 
 
 @pytest.mark.serial

@@ -103,11 +103,6 @@ class Operator:
         eventually(another_leads, every=0.1)
         return killed
 
-    def replace_pod(self, pod: str) -> None:
-        """Replace one Pod. Otherwise the kubelet would delay later restarts of its container."""
-        self.kube.delete(Kind.POD, NAMESPACE, pod)
-        self._wait_for_replicas(REPLICAS)
-
     def scale(self, replicas: int) -> None:
         """Set the number of replicas, and wait until they are ready and all others are gone."""
         self.kube.patch(Kind.DEPLOYMENT, NAMESPACE, RELEASE, {"spec": {"replicas": replicas}})
@@ -143,6 +138,16 @@ class Operator:
             and sample.labels["resource"] != "leases"
         )
 
+    def becomes_ready(self) -> None:
+        """Wait until all replicas respond and one leads. After a power failure, their Pods' status may be outdated."""
+
+        def one_leads() -> None:
+            names = [pod["metadata"]["name"] for pod in self.pods()]
+            assert [name for name in names if self._leads(name)] == [self.leader()]
+
+        eventually(one_leads)
+        self._wait_for_replicas(REPLICAS)
+
     def becomes_idle(self, *, within: float = DEADLINE) -> None:
         """Wait until the leader has written nothing for `IDLE` seconds.
 
@@ -169,6 +174,9 @@ class Operator:
     def _no_namespace_is_terminating(self) -> None:
         terminating = [found for found in self.kube.list(Kind.NAMESPACE) if "deletionTimestamp" in found["metadata"]]
         assert not terminating, [found["metadata"]["name"] for found in terminating]
+
+    def _leads(self, pod: str) -> bool:
+        return any(family.samples[0].value for family in self._metrics(pod) if family.name == "etcd_operator_leader")
 
     def _metrics(self, pod: str) -> Iterable[Metric]:
         text = self.kube.raw(f"{path(Kind.POD, NAMESPACE, pod)}:8080/proxy/metrics")

@@ -13,6 +13,7 @@ import tarfile
 import threading
 from datetime import UTC, datetime
 from ipaddress import IPv4Address, IPv4Network
+from itertools import combinations
 from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import TYPE_CHECKING
@@ -41,7 +42,7 @@ from e2e.cluster.waiting import until
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-SUBNET = IPv4Network("10.208.0.0/24")
+SUBNET = IPv4Network("10.204.0.0/24")
 """A network that nothing else uses."""
 AS_ROOT = pytest.mark.skipif(os.geteuid() != 0, reason="only root can create network interfaces")
 NOON = datetime(2026, 11, 22, 12, tzinfo=UTC)
@@ -194,6 +195,22 @@ def test_each_node_has_its_own_zone_and_addresses() -> None:
     assert [node.zone for node in nodes] == ["a", "b", "c"]
     assert [node.control_plane for node in nodes] == [True, False, False]
     assert len({node.address for node in nodes} | {node.pods for node in nodes}) == 6
+
+
+def test_extra_clusters_share_no_names_or_addresses() -> None:
+    first = Settings.from_environment()
+    clusters = [first, first.extra_cluster(1), first.extra_cluster(2)]
+    networks = [network for each in clusters for network in (each.node_network, each.pods, each.services)]
+    assert not any(one.overlaps(other) for one, other in combinations(networks, 2))
+    assert len({node.name for each in clusters for node in each.nodes}) == 9
+
+
+def test_extra_clusters_of_an_interrupted_run_are_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    first = Settings.from_environment()
+    for each in (first, first.extra_cluster(2)):
+        each.state.mkdir(parents=True)
+    assert first.extra_clusters == [first.extra_cluster(2)]
 
 
 def test_only_the_control_plane_node_has_the_keys_of_the_control_plane() -> None:
