@@ -91,7 +91,7 @@ class LocalCluster:
 
         A node that has lost power is Ready again only after its kubelet has reported since then.
         """
-        until(self._ready, "all nodes are Ready", seconds=seconds, every=0.2)
+        until(lambda: self._answers() and self._ready(), "all nodes are Ready", seconds=seconds, every=0.2)
         addons.wait_ready(self.settings, seconds=seconds)
 
     def power_off(self, node: str) -> None:
