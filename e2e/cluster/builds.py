@@ -22,6 +22,18 @@ FEWER_COLLECTIONS = {"GOGC": "400"}
 FLAGS = ("-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false")
 """Flags of `go build`. The linker drops debug information anyway; not generating it saves a sixth of the time."""
 
+_GENERATED_CLIENTS = tuple(
+    f"k8s.io/client-go/{name}/..." for name in ("applyconfigurations", "informers", "kubernetes", "listers")
+)
+"""Generated code that takes long to optimize, and only passes calls on."""
+
+FAST_BUILD = (
+    "-gcflags=all=-dwarf=false -l",
+    "-gcflags=std=-dwarf=false",
+    *(f"-gcflags={packages}=-dwarf=false -l -N" for packages in _GENERATED_CLIENTS),
+)
+"""Flags that turn off inlining outside the standard library. The last one that matches a package applies."""
+
 
 @dataclass(frozen=True, slots=True)
 class GoModule:
@@ -34,6 +46,7 @@ class GoModule:
     usual_seconds: int  # seconds with two cores and an empty cache, in the order of KUBERNETES_AND_ADDONS
     links: tuple[str, ...] = ()  # more names of the first program, whose behavior depends on its name
     variables: Mapping[str, str] = field(default_factory=dict)  # Go variables set by the linker
+    flags: tuple[str, ...] = (*FLAGS, *FAST_BUILD)
 
     @property
     def title(self) -> str:
@@ -48,7 +61,7 @@ class GoModule:
         return cache.get_or_build("programs", f"{self.folder}-{self.version}-{self._digest()}", self._compile)
 
     def _digest(self) -> str:
-        recipe = repr((self.programs, self.links, self.variables, ENVIRONMENT, FLAGS))
+        recipe = repr((self.programs, self.links, self.variables, ENVIRONMENT, self.flags))
         return cache.digest(recipe, files=(MODULES / self.folder).iterdir())
 
     def _compile(self, into: Path) -> None:
@@ -59,7 +72,7 @@ class GoModule:
         with progress.step(f"Building {self.title}", usually=self.usual_seconds):
             for program, package in self.programs.items():
                 run_logged(
-                    ["go", "build", *FLAGS, f"-ldflags={flags}", "-o", into / program, package],
+                    ["go", "build", *self.flags, f"-ldflags={flags}", "-o", into / program, package],
                     cwd=MODULES / self.folder, env=ENVIRONMENT | FEWER_COLLECTIONS, log=log,
                 )  # fmt: skip
         for link in self.links:
@@ -91,7 +104,8 @@ def etcd(version: str) -> GoModule:
     folder = f"etcd-{minor if release == versions.ETCD[minor] else release}"
     packages = {"etcd": "server", "etcdctl": "etcdctl", "etcdutl": "etcdutl"}
     programs = {program: f"go.etcd.io/etcd/{package}/v3" for program, package in packages.items()}
-    return GoModule(name="etcd", folder=folder, version=release, programs=programs, usual_seconds=40)
+    # Benchmarks measure etcd, so it is optimized like a release.
+    return GoModule(name="etcd", folder=folder, version=release, programs=programs, usual_seconds=40, flags=FLAGS)
 
 
 KUBERNETES = _kubernetes()
