@@ -8,6 +8,8 @@ READY := $(VENV)/.ready
 PYTEST = $(BIN)/pytest --junit-xml=build/tests/$@.xml
 # The number of test files that run at the same time. Most tests mostly wait.
 FILES = --dist=loadfile --numprocesses
+# Python compiles each module once, on its first import. Tests start hundreds of processes.
+unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
@@ -47,7 +49,7 @@ scenarios: $(READY) ## Runs the scenarios that can share the Kubernetes
 	$(PYTEST) e2e/scenarios -m "not serial" $(FILES)=4 $(SOAK)
 
 serial-scenarios: $(READY) ## Runs the scenarios that need the Kubernetes for themselves
-	$(PYTEST) e2e/scenarios -m serial $(if $(KUBECONFIG),,--kubernetes-per-worker $(FILES)=3) $(SOAK)
+	$(PYTEST) e2e/scenarios -m serial $(if $(KUBECONFIG),,--kubernetes-per-worker $(FILES)=2) $(SOAK)
 
 soak: SOAK = --soak
 soak: integration e2e ## Runs integration and e2e with all repetitions, such as 20 kills of the operator instead of 3
@@ -69,6 +71,6 @@ help: ## Shows this list
 
 $(READY): constraints/dev.txt pyproject.toml
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes --requirement constraints/dev.txt
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --require-hashes --requirement constraints/dev.txt
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	touch $@

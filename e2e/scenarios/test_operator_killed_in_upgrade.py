@@ -99,7 +99,7 @@ def test_an_upgrade_completes_even_if_the_operator_is_killed_repeatedly(
     with writing(orders):
         orders.change(version=NEW)
         for moment in moments:
-            eventually(lambda: MOMENTS[moment](upgrade), every=0.02)  # noqa: B023 - called at once
+            eventually(lambda: MOMENTS[moment](upgrade), every=0.1)  # noqa: B023 - called at once
             killed.append(operator.kill_leader())
         eventually(lambda: _runs(orders, NEW))
     assert len(set(killed)) == len(moments)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -27,6 +28,12 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     left_out = [] if config.getoption("soak") else [item for item in items if item.get_closest_marker("soak")]
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _coarse_timers() -> None:
+    """Save processor time in the Go programs that tests start, as e2e/cluster/node/start.sh does for the nodes."""
+    Path("/proc/self/timerslack_ns").write_text("500000")
 
 
 @pytest.fixture(scope="session")
