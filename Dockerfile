@@ -5,16 +5,18 @@ ARG BASE=python:3.13-slim
 FROM ${BASE} AS dependencies
 COPY wheels/dependencies /wheels
 # pip has its own environment, which isn't copied to the final image.
-RUN python3 -m venv /pip \
- && python3 -m venv --without-pip /opt/etcd-operator \
- && /pip/bin/pip --python /opt/etcd-operator/bin/python install --no-index --no-deps --no-cache-dir /wheels/*.whl \
- && /pip/bin/pip --python /opt/etcd-operator/bin/python check
 # Two thirds of the dependencies are generated code that is never imported: the models and API calls of Kubernetes, of
 # which kopf uses three, and the descriptions of all AWS services except S3 and STS.
-RUN cd /opt/etcd-operator/lib/python3*/site-packages \
+RUN python3 -m venv /pip \
+ && python3 -m venv --without-pip /opt/etcd-operator \
+ && /pip/bin/pip --python /opt/etcd-operator/bin/python install --no-index --no-deps --no-cache-dir --no-compile \
+      /wheels/*.whl \
+ && /pip/bin/pip --python /opt/etcd-operator/bin/python check \
+ && cd /opt/etcd-operator/lib/python3*/site-packages \
  && find kubernetes/client kubernetes/aio/client -type f \( -path '*/api/*' -o -path '*/models/*' \) \
       ! -name __init__.py ! -name v1_object_meta.py ! -name v1_owner_reference.py ! -name v1_managed_fields_entry.py -delete \
- && find botocore/data boto3/data -mindepth 1 -maxdepth 1 -type d ! -name s3 ! -name sts -exec rm -r {} +
+ && find botocore/data boto3/data -mindepth 1 -maxdepth 1 -type d ! -name s3 ! -name sts -exec rm -r {} + \
+ && python3 -m compileall -q .
 
 FROM dependencies AS project
 COPY wheels/project /wheels
