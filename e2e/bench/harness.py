@@ -38,6 +38,8 @@ class Bench:
         """Start the cluster if necessary, install the operator of this checkout, and create the namespace."""
         cluster = current()
         cluster.start()
+        # The goals were set with these volumes. The time to provision one is part of both sides of a ratio.
+        cluster.set_volumes("local-path")
         kube = Kube(cluster.kubeconfig)
         operator = Operator.install(cluster, kube)
         if eventually(lambda: _namespace(kube), within=GONE_WITHIN) is None:
@@ -68,6 +70,7 @@ class Bench:
     def end(self) -> None:
         """Delete the namespace. The operator and the cluster stay."""
         self.kube.delete(Kind.NAMESPACE, None, NAMESPACE)
+        self.cluster.set_volumes("folders")
 
     @contextmanager
     def cleared(self) -> Iterator[None]:

@@ -65,6 +65,9 @@ class Cluster(Protocol):
     def set_dns(self, setting: Literal["plain", "caching"]) -> None:
         """Configure DNS: answers are cached for 30 s (`caching`), or for at most 1 s (`plain`)."""
 
+    def set_volumes(self, storage_class: Literal["folders", "local-path"]) -> None:
+        """Choose the default StorageClass: `folders` is fast, and `local-path` is that of kind and k3s."""
+
     def load_image(self, ref: str) -> None:
         """Load the image `ref` of the local Docker engine into all nodes."""
 

@@ -8,34 +8,37 @@ from e2e.cluster import cache, images, kubectl, loading, nodes
 from e2e.cluster.settings import Settings
 from e2e.cluster.waiting import until
 
-MANIFESTS = sorted((Path(__file__).parent / "manifests").glob("*.yaml"))
+MANIFESTS = Path(__file__).parent / "manifests"
 DNS_CONFIG = "/spec/template/spec/volumes/0/configMap/name"
 Dns = Literal["plain", "caching"]
+Volumes = Literal["folders", "local-path"]
 
 
 def install(settings: Settings) -> None:
-    """Install DNS and the volume provisioner, unless the same versions are installed already."""
+    """Install DNS and the default StorageClass, unless the same versions are installed already."""
     installed = settings.state / "installed"
     wanted = _digest()
     if installed.exists() and installed.read_text() == wanted:
         return
     loading.import_missing(settings, images.for_addons())
     _label_control_plane(settings)
-    for manifest in MANIFESTS:
-        _apply(settings, manifest)
+    _apply(
+        settings, "coredns.yaml", coredns=images.coredns().ref, dns=_dns_in_use(settings), dns_address=str(settings.dns)
+    )
+    _apply(settings, "folders.yaml")
     installed.write_text(wanted)
 
 
 def wait_ready(settings: Settings, *, seconds: float) -> None:
-    """Wait up to `seconds` until DNS answers on every node and volumes can be provisioned."""
+    """Wait up to `seconds` until DNS answers on every node."""
     _wait_for_rollout(settings, "kube-system", "coredns", seconds)
-    _wait_for_rollout(settings, "local-path-storage", "local-path-provisioner", seconds)
-    lookup = ["busybox", "nslookup", "kubernetes.default.svc.cluster.local", str(settings.dns)]
+    # Before kube-proxy knows the Service, a query gets no answer.
+    lookup = ["timeout", "1", "busybox", "nslookup", "kubernetes.default.svc.cluster.local", str(settings.dns)]
 
     def dns_answers() -> bool:
         return all(nodes.succeeds_on(node, lookup) for node in settings.nodes)
 
-    until(dns_answers, "DNS answers on all nodes", seconds=seconds, every=0.2)
+    until(dns_answers, "DNS answers on all nodes", seconds=seconds, every=0.5)
 
 
 def set_dns(settings: Settings, setting: Dns) -> None:
@@ -47,29 +50,33 @@ def set_dns(settings: Settings, setting: Dns) -> None:
     def one_is_left() -> bool:
         return len(_kubectl(settings, "-nkube-system", "get", "pods", "-lk8s-app=kube-dns", "-oname").split()) == 1
 
-    until(one_is_left, "the old DNS server is gone", seconds=60)
+    until(one_is_left, "the old DNS server is gone", seconds=60, every=1)
+
+
+def set_volumes(settings: Settings, storage_class: Volumes) -> None:
+    """Make `storage_class` the default. local-path is built and installed on its first use."""
+    if storage_class == "local-path":
+        loading.import_missing(settings, [images.local_path()])
+        _apply(settings, "local-path.yaml", local_path=images.local_path().ref, busybox=images.busybox().ref)
+        _wait_for_rollout(settings, "local-path-storage", "local-path-provisioner", 120)
+    is_default = "storageclass.kubernetes.io/is-default-class"
+    _kubectl(settings, "annotate", "storageclass", "--all", f"{is_default}-")
+    _kubectl(settings, "annotate", "storageclass", storage_class, f"{is_default}=true")
 
 
 def _digest() -> str:
-    return cache.digest(*(image.archive.parent.name for image in images.for_addons()), files=MANIFESTS)
+    return cache.digest(*(image.archive.parent.name for image in images.for_addons()), files=MANIFESTS.iterdir())
 
 
 def _label_control_plane(settings: Settings) -> None:
     name = settings.control_plane.name
-    until(lambda: name in _kubectl(settings, "get", "nodes", "-oname"), f"{name} is registered", seconds=60)
+    until(lambda: name in _kubectl(settings, "get", "nodes", "-oname"), f"{name} is registered", seconds=60, every=0.5)
     _kubectl(settings, "label", "--overwrite", "node", name, "node-role.kubernetes.io/control-plane=")
 
 
-def _apply(settings: Settings, manifest: Path) -> None:
-    values = {
-        "busybox": images.busybox().ref,
-        "coredns": images.coredns().ref,
-        "dns": _dns_in_use(settings),
-        "dns_address": str(settings.dns),
-        "local_path": images.local_path().ref,
-    }
+def _apply(settings: Settings, manifest: str, **values: str) -> None:
     # `safe_substitute` leaves the shell variables in the manifests' scripts unchanged.
-    filled = Template(manifest.read_text()).safe_substitute(values)
+    filled = Template((MANIFESTS / manifest).read_text()).safe_substitute(values)
     kubectl.run(settings.kubeconfig, "apply", "--filename=-", timeout=60, stdin=filled)
 
 

@@ -1,9 +1,8 @@
-"""Debian base images: pulled from Docker Hub if it can be reached, otherwise built with debootstrap."""
+"""Debian base images: pulled from Docker Hub if it can be reached, otherwise built with mmdebstrap."""
 
 import functools
 import os
 import shutil
-import subprocess
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
@@ -17,11 +16,13 @@ from e2e.cluster.commands import output, run_logged
 from e2e.cluster.errors import LocalClusterError
 from e2e.cluster.prerequisites import require
 
-# Not needed at run time.
-UNNEEDED_PATHS = (
-    "var/cache/apt", "var/lib/apt/lists", "var/log", "usr/share/doc", "usr/share/info", "usr/share/locale",
-    "usr/share/man", "etc/machine-id",
-)  # fmt: skip
+MINIMAL = (
+    "--variant=minbase",
+    "--hook-dir=/usr/share/mmdebstrap/hooks/maybe-merged-usr",  # otherwise Debian 12 installs Perl to merge /usr
+    "--dpkgopt=force-unsafe-io",
+    *(f"--dpkgopt=path-exclude=/usr/share/{folder}/*" for folder in ("doc", "info", "locale", "man")),
+)
+"""Options of mmdebstrap for a small image that is built quickly."""
 
 
 def has_image(ref: str) -> bool:
@@ -61,45 +62,28 @@ def _hub_answers() -> bool:
 def build_debian(ref: str, *, release: str, packages: Sequence[str], usually: float) -> None:
     """Build the image `ref` of a minimal Debian `release` with `packages`. `usually` is the duration in seconds.
 
-    Raises LocalClusterError if this isn't Debian or we aren't root, which debootstrap requires.
+    Raises LocalClusterError if this isn't Debian or we aren't root.
     """
     if os.geteuid() != 0:
-        raise LocalClusterError(f"{ref} can't be pulled, and only root can build it with debootstrap: run this as root")
-    require("debootstrap")
-    log = cache.log_file(f"debootstrap-{release}")
+        raise LocalClusterError(f"{ref} can't be pulled, and only root can build it with mmdebstrap: run this as root")
+    require("mmdebstrap")
+    log = cache.log_file(f"mmdebstrap-{release}")
     log.unlink(missing_ok=True)
-    # debootstrap creates device files, which some file systems forbid, often that of /tmp.
-    root = Path(tempfile.mkdtemp(prefix=f"{release}-", dir=cache.folder("tmp")))
-    try:
-        with progress.step(f"Building an image of Debian {release}", usually=usually):
-            include = f"--include={','.join(packages)}"
-            run_logged(["debootstrap", "--variant=minbase", include, release, root, *_mirror()], log=log)
-            for weight in UNNEEDED_PATHS:
-                _empty(root / weight)
-            _import(root, ref)
-    finally:
-        shutil.rmtree(root, ignore_errors=True)
+    # mmdebstrap creates device files, which some file systems forbid, often that of /tmp.
+    with (
+        tempfile.TemporaryDirectory(dir=cache.folder("tmp")) as folder,
+        progress.step(f"Building an image of Debian {release}", usually=usually),
+    ):
+        archive = Path(folder, "image.tar")
+        command = ["mmdebstrap", *MINIMAL, f"--include={','.join(packages)}", release, str(archive), *_mirror()]
+        run_logged(command, log=log, env={"TMPDIR": folder})
+        repository, _, tag = ref.rpartition(":")
+        engine.client().api.import_image_from_file(str(archive), repository=repository, tag=tag)
 
 
 def _mirror() -> list[str]:
-    """Return the Debian mirror that apt uses here. Without apt, return nothing: debootstrap then uses its default."""
+    """Return the Debian mirror that apt uses here. Without apt, return nothing: mmdebstrap then uses its default."""
     if shutil.which("apt-get") is None:
         return []
     mirrors = output(["apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages"]).split()
     return [uri for uri in mirrors if uri.rstrip("/").endswith("/debian")][:1]
-
-
-def _empty(path: Path) -> None:
-    if path.is_dir():
-        shutil.rmtree(path)
-        path.mkdir()
-    elif path.exists():
-        path.write_text("")
-
-
-def _import(root: Path, ref: str) -> None:
-    repository, _, tag = ref.rpartition(":")
-    with subprocess.Popen(["tar", "-C", root, "-c", "."], stdout=subprocess.PIPE) as tar:
-        engine.client().api.import_image(src=tar.stdout, stream_src=True, repository=repository, tag=tag)
-    if tar.returncode:
-        raise LocalClusterError(f"tar could not read {root}")

@@ -3,6 +3,7 @@
 Each folder in modules/ is a Go module. Its go.sum pins all source code.
 """
 
+import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -17,8 +18,10 @@ ENVIRONMENT = {
     "GOFLAGS": "-mod=readonly",  # fail if go.sum doesn't list a module, and don't download it
     "GOWORK": "off",
 }
-FEWER_COLLECTIONS = {"GOGC": "400"}
-"""Saves the compiler a fifth of its time. The programs stay the same, so this isn't part of their key in the cache."""
+PARALLEL_DOWNLOADS = {"GOMAXPROCS": "16"}
+"""By default, Go downloads only as many modules at a time as there are processors."""
+FAST_COMPILER = {"GOGC": "400", "GOMAXPROCS": "1"}
+"""Fewer garbage collections, and one thread for each compiler. This doesn't change the programs or their cache key."""
 FLAGS = ("-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false")
 """Flags of `go build`. The linker drops debug information anyway; not generating it saves a sixth of the time."""
 
@@ -43,7 +46,7 @@ class GoModule:
     folder: str
     version: str
     programs: Mapping[str, str]  # file name: Go package
-    usual_seconds: int  # seconds with two cores and an empty cache, in the order of KUBERNETES_AND_ADDONS
+    usual_seconds: int  # seconds with two cores, during a first start
     links: tuple[str, ...] = ()  # more names of the first program, whose behavior depends on its name
     variables: Mapping[str, str] = field(default_factory=dict)  # Go variables set by the linker
     flags: tuple[str, ...] = (*FLAGS, *FAST_BUILD)
@@ -69,11 +72,14 @@ class GoModule:
         log = cache.log_file(f"build-{self.folder}-{self.version}")
         log.unlink(missing_ok=True)
         flags = " ".join(["-s -w", *(f"-X {name}={value}" for name, value in self.variables.items())])
+        build = ["go", "build", f"-p={len(os.sched_getaffinity(0))}", *self.flags]
         with progress.step(f"Building {self.title}", usually=self.usual_seconds):
+            download = ["go", "list", "-deps", "-buildvcs=false", *self.programs.values()]
+            run_logged(download, cwd=MODULES / self.folder, env=ENVIRONMENT | PARALLEL_DOWNLOADS, log=log)
             for program, package in self.programs.items():
                 run_logged(
-                    ["go", "build", *self.flags, f"-ldflags={flags}", "-o", into / program, package],
-                    cwd=MODULES / self.folder, env=ENVIRONMENT | FEWER_COLLECTIONS, log=log,
+                    [*build, f"-ldflags={flags}", "-o", into / program, package],
+                    cwd=MODULES / self.folder, env=ENVIRONMENT | FAST_COMPILER, log=log,
                 )  # fmt: skip
         for link in self.links:
             (into / link).symlink_to(next(iter(self.programs)))
@@ -87,13 +93,21 @@ def _kubernetes() -> GoModule:
         folder="kubernetes",
         version=versions.KUBERNETES,
         programs={"kubernetes": "."},
-        links=("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy", "kubelet", "kubectl"),
+        links=(
+            "kube-apiserver",
+            "kube-controller-manager",
+            "kube-scheduler",
+            "kube-proxy",
+            "kubelet",
+            "kubectl",
+            "folder-provisioner",
+        ),
         variables={
             f"{package}.{name}": value
             for package in ("k8s.io/component-base/version", "k8s.io/client-go/pkg/version")
             for name, value in stamp.items()
         },
-        usual_seconds=300,
+        usual_seconds=400,
     )
 
 
@@ -135,5 +149,3 @@ VERSITYGW = GoModule(
     programs={"versitygw": "github.com/versity/versitygw/cmd/versitygw"},
     usual_seconds=220,
 )
-# Kubernetes is built before CoreDNS and the provisioner, because it includes most of their packages.
-KUBERNETES_AND_ADDONS = (PAUSE, KUBERNETES, COREDNS, LOCAL_PATH)

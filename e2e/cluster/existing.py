@@ -74,6 +74,9 @@ class ExistingCluster:
         """Raise ExistingClusterError."""
         _not_ours(f"switch DNS to {setting}")
 
+    def set_volumes(self, storage_class: str) -> None:
+        """Do nothing: it keeps its default StorageClass."""
+
     def load_image(self, ref: str) -> None:
         """Raise ExistingClusterError: its nodes pull from a registry."""
         _not_ours(f"load {ref} into its nodes; push it to a registry that they can pull from")

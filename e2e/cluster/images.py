@@ -63,14 +63,14 @@ def coredns() -> Image:
 
 
 def local_path() -> Image:
-    """Return the image of the volume provisioner."""
+    """Return the image of local-path's volume provisioner."""
     name = "local-path-provisioner"
     program = builds.LOCAL_PATH.build() / name
     return Image(f"localhost/{name}:v{versions.LOCAL_PATH}", (f"/{name}",), {f"/{name}": program})
 
 
 def busybox() -> Image:
-    """Return an image with a shell, for the provisioner's helper Pods and for tests."""
+    """Return an image with a shell, for local-path's helper Pods and for tests."""
     links = {f"/bin/{command}": "busybox" for command in BUSYBOX_COMMANDS}
     return Image(f"localhost/busybox:{versions.BUSYBOX}", ("/bin/sh",), {"/bin/busybox": _busybox()}, links)
 
@@ -97,8 +97,8 @@ def seaweedfs() -> Image:
 
 
 def for_addons() -> tuple[Image, ...]:
-    """Return the images that the nodes need for DNS and volumes."""
-    return (pause(), busybox(), coredns(), local_path())
+    """Return the images that all nodes get at their first start."""
+    return (pause(), busybox(), coredns())
 
 
 def load_into_engine(image: Image) -> None:
@@ -115,8 +115,7 @@ def node() -> str:
 
 def restore_tools() -> str:
     """Return the name of an image with the programs that users need to read a backup: aws, age and zstd."""
-    # aws needs python3-cffi-backend by a virtual name, which debootstrap doesn't resolve.
-    return _debian("restore-tools", ("age", "awscli", "ca-certificates", "python3-cffi-backend", "zstd"))
+    return _debian("restore-tools", ("age", "awscli", "ca-certificates", "zstd"))
 
 
 def _debian(name: str, packages: Sequence[str]) -> str:

@@ -50,7 +50,7 @@ class LocalCluster:
         return tuple(node.name for node in self.settings.nodes)
 
     def start(self, *, etcd: Sequence[str] = MINOR_VERSIONS) -> None:
-        """Return when all nodes are Ready, DNS and volumes work, and the nodes have the images of `etcd`.
+        """Return when all nodes are Ready, DNS works, and the nodes have the images of `etcd`.
 
         Builds what the cache doesn't have, starts a Docker engine if none is running, powers on nodes, undoes cuts, and
         removes what an interrupted start left behind. Does little if the cluster is running already.
@@ -70,11 +70,16 @@ class LocalCluster:
                 firewall.heal(node)
             firewall.add_routes(self.settings)
             with progress.step("Waiting for the API server", usually=8):
-                until(self._answers, "the apiserver is ready; its log is in the node's /var/log/node", seconds=120)
+                until(
+                    self._answers,
+                    "the apiserver is ready; its log is in the node's /var/log/node",
+                    seconds=120,
+                    every=0.5,
+                )
             with progress.step("Installing DNS, volumes and etcd images", usually=10):
                 addons.install(self.settings)
                 self.have_etcd(*etcd)
-            with progress.step("Waiting until nodes, DNS and volumes are ready", usually=5):
+            with progress.step("Waiting until nodes and DNS are ready", usually=5):
                 self.wait_ready()
 
     def stop(self) -> None:
@@ -87,11 +92,11 @@ class LocalCluster:
         return engine.is_running() and self._complete() and self._answers()
 
     def wait_ready(self, *, seconds: float = 120) -> None:
-        """Wait up to `seconds` until every node is Ready, DNS answers on each, and volumes can be provisioned.
+        """Wait up to `seconds` until every node is Ready and DNS answers on each.
 
         A node that has lost power is Ready again only after its kubelet has reported since then.
         """
-        until(lambda: self._answers() and self._ready(), "all nodes are Ready", seconds=seconds, every=0.2)
+        until(lambda: self._answers() and self._ready(), "all nodes are Ready", seconds=seconds, every=1)
         addons.wait_ready(self.settings, seconds=seconds)
 
     def power_off(self, node: str) -> None:
@@ -132,6 +137,10 @@ class LocalCluster:
         This includes the answer that a name doesn't exist. Returns when only the new setting is in use.
         """
         addons.set_dns(self.settings, setting)
+
+    def set_volumes(self, storage_class: addons.Volumes) -> None:
+        """Choose the default StorageClass: `folders` is fast, and `local-path` is that of kind and k3s."""
+        addons.set_volumes(self.settings, storage_class)
 
     def load_image(self, ref: str) -> None:
         """Load the image `ref` of the local Docker engine into all running nodes, under the same name."""
@@ -238,23 +247,17 @@ def _recipe() -> str:
 def prepare(etcd: Sequence[str]) -> None:
     """Start a Docker engine if none is running, and build all that the cluster, the operator and `etcd` need.
 
-    Kubernetes is compiled while the Debian packages are downloaded, because one needs the CPU and the other the
-    network.
+    Kubernetes takes longest. Everything else is built in the meantime, so that no processor is idle during downloads.
     """
-
-    def compile_kubernetes() -> None:
-        for module in builds.KUBERNETES_AND_ADDONS:
-            module.build()
 
     def prepare_the_rest() -> None:
         engine.ensure()
         images.node()
         operator_image.prepare()
-        for version in etcd:
-            builds.etcd(version).build()
+        # CoreDNS comes last: by then, most of its packages have been compiled for Kubernetes.
+        for image in (*map(images.etcd, etcd), *images.for_addons()):
+            image.archive  # noqa: B018 - the property writes the file
 
     with ThreadPoolExecutor(2) as pool:
-        for part in [pool.submit(compile_kubernetes), pool.submit(prepare_the_rest)]:
+        for part in [pool.submit(builds.KUBERNETES.build), pool.submit(prepare_the_rest)]:
             part.result()
-    for image in (*images.for_addons(), *map(images.etcd, etcd)):
-        image.archive  # noqa: B018 - the property writes the file

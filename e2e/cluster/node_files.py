@@ -50,6 +50,7 @@ def files(settings: Settings, node: Node, ca: CA) -> Mapping[str, str]:
         "kubelet.json": kubelet(settings),
         "kubelet.kubeconfig": config_of(f"system:node:{node.name}", "system:nodes"),
         "proxy.kubeconfig": config_of("system:kube-proxy"),
+        "provisioner.kubeconfig": config_of("folder-provisioner", "system:masters"),
         "routes": routes(settings, node),
         "services": services(settings, node),
     }
@@ -143,7 +144,11 @@ def services(settings: Settings, node: Node) -> str:
         f"kube-proxy --kubeconfig={FILES}/proxy.kubeconfig --hostname-override={node.name} "
         f"--proxy-mode=iptables --cluster-cidr={settings.pods} --conntrack-max-per-core=0"
     )
-    lines += [("later", "kubelet", kubelet_command), ("later", "kube-proxy", proxy_command)]
+    lines += [
+        ("later", "kubelet", kubelet_command),
+        ("later", "kube-proxy", proxy_command),
+        ("later", "folder-provisioner", f"folder-provisioner {node.name} {FILES}/provisioner.kubeconfig"),
+    ]
     return "".join(f"{when} {name} {command}\n" for when, name, command in lines)
 
 

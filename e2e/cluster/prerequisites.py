@@ -8,11 +8,11 @@ from e2e.cluster.commands import output, run_logged
 from e2e.cluster.errors import LocalClusterError
 
 PACKAGES = {
-    "debootstrap": "debootstrap",
     "dockerd": "docker.io",
     "go": "golang-go",
     "ip": "iproute2",
     "iptables": "iptables",
+    "mmdebstrap": "mmdebstrap",
 }
 ADMIN_FOLDERS = ("/usr/local/go/bin", "/usr/local/sbin", "/usr/sbin", "/sbin")
 MIN_GO_VERSION = (1, 21)

@@ -2,6 +2,7 @@
 
 import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated
 
 import typer
@@ -42,7 +43,10 @@ def demo(
             f"the EtcdCluster {namespace}/{orders.name} exists, and the demo would delete it with its volumes: "
             "run `python -m e2e.demo --namespace NAME` with an empty namespace"
         )
-    Operator.install(cluster, kube)
+    with ThreadPoolExecutor() as pool:
+        store = pool.submit(cluster.have_store)
+        Operator.install(cluster, kube)
+        store.result()
     seconds = _create(console, orders)
     _use(console, orders, orders.status())
     _back_up(console, cluster, orders)

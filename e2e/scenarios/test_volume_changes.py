@@ -1,6 +1,6 @@
 """Volumes are expanded, or members are replaced if that isn't possible.
 
-The provisioner local-path can't expand volumes, so members are replaced to get larger ones. To test expansion, the
+The local cluster can't expand volumes, so members are replaced to get larger ones. To test expansion, the
 scenario creates a StorageClass that allows it, and simulates the storage driver: shortly after a claim requests more,
 it sets the new capacity of the PersistentVolume and of the claim (e2e/support/storage.py). The folder behind the volume
 doesn't change, but Kubernetes, the operator and etcd react as to a real expansion.
@@ -27,7 +27,7 @@ ADVICE = "set storage.resize: Replace to replace such members one by one, or set
 
 @pytest.fixture(scope="module")
 def orders(kube: Kube, namespaces: Namespaces) -> Iterator[EtcdCluster]:
-    """A cluster of three members with small volumes of local-path. It has three again after each scenario."""
+    """A cluster of three members with small volumes. It has three again after each scenario."""
     with namespaces.new("volumes-grow") as namespace:
         small = {"size": "1Gi", "whenDeleted": "Delete"}
         yield EtcdCluster(kube, namespace).apply(storage=small).becomes_healthy()

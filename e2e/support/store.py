@@ -106,6 +106,7 @@ def _server(image: str) -> list[Json]:
         "spec": {
             "automountServiceAccountToken": False,
             "enableServiceLinks": False,
+            "terminationGracePeriodSeconds": 1,  # its data is deleted with it
             "securityContext": {
                 "runAsNonRoot": True,
                 "runAsUser": 65532,

@@ -16,9 +16,13 @@ from e2e.cluster.errors import LocalClusterError
 from e2e.cluster.local import LocalCluster
 from e2e.cluster.settings import Settings
 from e2e.cluster.waiting import until
+from e2e.support.damage import Volume
+from e2e.support.kube import Kind, Kube
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+
+    from e2e.cluster.addons import Volumes
 
 BUSYBOX = f"localhost/busybox:{versions.BUSYBOX}"
 SETTINGS = Settings(
@@ -32,7 +36,7 @@ SETTINGS = Settings(
 @pytest.fixture(scope="module")
 def started() -> Iterator[LocalCluster]:
     cluster = LocalCluster(SETTINGS)
-    cluster.start()
+    cluster.start(etcd=[])
     yield cluster
     cluster.stop()
     assert left_behind() == []
@@ -50,7 +54,7 @@ def cluster(started: LocalCluster) -> Iterator[LocalCluster]:
 
 def test_starting_a_running_cluster_changes_nothing(cluster: LocalCluster) -> None:
     before = cluster.kubectl("get", "nodes", "-ojsonpath={.items[*].metadata.uid}")
-    cluster.start()
+    cluster.start(etcd=[])
     assert cluster.kubectl("get", "nodes", "-ojsonpath={.items[*].metadata.uid}") == before
 
 
@@ -67,6 +71,22 @@ def test_logs_exec_volumes_and_dns_work_for_a_pod(cluster: LocalCluster) -> None
     assert "10.207.0.1" in cluster.kubectl("exec", "writer", "--", "nslookup", "kubernetes.default.svc.cluster.local")
 
 
+@pytest.mark.parametrize("storage_class", ["local-path", "folders"])
+def test_a_volume_is_a_folder_on_its_node_until_the_claim_is_deleted(
+    cluster: LocalCluster, storage_class: Volumes
+) -> None:
+    cluster.set_volumes(storage_class)
+    name, kube = f"on-{storage_class}", Kube(cluster.kubeconfig)
+    run_pod(cluster, name, "exec sleep 3600", zone="c")
+    claim = kube.get(Kind.CLAIM, "default", name)
+    volume = Volume.of(cluster, kube, claim)
+    assert claim["spec"]["storageClassName"] == storage_class
+    assert volume.node == cluster.nodes[2]
+    assert volume.exists()
+    cluster.kubectl("delete", "pod,pvc", name)
+    until(lambda: not volume.exists(), "the folder is deleted", seconds=120)
+
+
 def test_a_pod_can_be_reached_from_this_machine(cluster: LocalCluster) -> None:
     run_pod(cluster, "server", "echo found > /tmp/page; exec busybox httpd -f -p 8080 -h /tmp", zone="c")
     address = cluster.kubectl("get", "pod", "server", "-ojsonpath={.status.podIP}")
@@ -77,14 +97,14 @@ def test_a_powered_off_node_becomes_not_ready_and_keeps_its_disk(cluster: LocalC
     run_pod(cluster, "sleeper", "echo once >> /data/starts; exec sleep 3600", zone="b")
     node = cluster.nodes[1]
     cluster.power_off(node)
-    until(lambda: ready(cluster, node) == "Unknown", f"{node} is not ready", seconds=60, every=0.5)
+    until(lambda: ready(cluster, node) == "Unknown", f"{node} is not ready", seconds=60, every=1)
     cluster.power_on(node)
     cluster.wait_ready()
 
     def started_twice() -> bool:
-        return cluster.exec_on_node(node, ["sh", "-c", "cat /var/lib/local-path/*sleeper*/starts"]) == "once\nonce\n"
+        return cluster.exec_on_node(node, ["sh", "-c", "cat /var/lib/volumes/*sleeper*/starts"]) == "once\nonce\n"
 
-    until(started_twice, "the Pod runs again on its old volume", seconds=60, every=0.5)
+    until(started_twice, "the Pod runs again on its old volume", seconds=60, every=1)
 
 
 def test_a_frozen_node_becomes_not_ready_and_continues_after_thawing(cluster: LocalCluster) -> None:
@@ -93,9 +113,9 @@ def test_a_frozen_node_becomes_not_ready_and_continues_after_thawing(cluster: Lo
     cluster.freeze(node)
     with pytest.raises(LocalClusterError, match="paused"):
         cluster.exec_on_node(node, ["true"])
-    until(lambda: ready(cluster, node) == "Unknown", f"{node} is not ready", seconds=60, every=0.5)
+    until(lambda: ready(cluster, node) == "Unknown", f"{node} is not ready", seconds=60, every=1)
     cluster.thaw(node)
-    until(lambda: ready(cluster, node) == "True", f"{node} is ready again", seconds=60, every=0.5)
+    until(lambda: ready(cluster, node) == "True", f"{node} is ready again", seconds=60, every=1)
     assert cluster.exec_on_node(node, ["stat", "-c", "%Y", "/proc/1"]) == uptime
 
 
@@ -138,7 +158,7 @@ def test_a_control_plane_process_is_restarted_after_it_dies(cluster: LocalCluste
         return bool(found) and found != before
 
     until(another_runs, f"{program} runs again", seconds=30)
-    until(cluster.running, "the apiserver answers", seconds=60)
+    until(cluster.running, "the apiserver answers", seconds=60, every=1)
 
 
 def test_the_whole_cluster_survives_a_power_cut(cluster: LocalCluster) -> None:
@@ -148,7 +168,7 @@ def test_the_whole_cluster_survives_a_power_cut(cluster: LocalCluster) -> None:
     assert not cluster.running()
     for node in cluster.nodes:
         cluster.power_on(node)
-    until(cluster.running, "the apiserver answers", seconds=60)
+    until(cluster.running, "the apiserver answers", seconds=60, every=1)
     cluster.wait_ready()
     assert cluster.kubectl("get", "configmap", "proof", "-ojsonpath={.data.kept}") == "yes"
 

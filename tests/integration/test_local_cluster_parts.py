@@ -245,8 +245,8 @@ def test_a_client_with_strict_certificate_checks_trusts_the_apiserver() -> None:
 
 def test_the_error_for_a_missing_tool_has_the_command_that_installs_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("shutil.which", lambda _: None)
-    with pytest.raises(LocalClusterError, match=r"missing: debootstrap.*sudo apt-get install .* debootstrap"):
-        prerequisites.require("debootstrap")
+    with pytest.raises(LocalClusterError, match=r"missing: mmdebstrap.*sudo apt-get install .* mmdebstrap"):
+        prerequisites.require("mmdebstrap")
 
 
 def test_nodes_of_a_cluster_from_kubeconfig_are_never_powered_off(

@@ -1,4 +1,4 @@
-# The default StorageClass: each volume is a folder on the node of the first Pod that uses it.
+# The volumes of kind and k3s, for benchmarks. Helper Pods create and delete a folder for each volume.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -70,8 +70,6 @@ apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
   name: local-path
-  annotations:
-    storageclass.kubernetes.io/is-default-class: "true"
 provisioner: rancher.io/local-path
 volumeBindingMode: WaitForFirstConsumer
 reclaimPolicy: Delete
@@ -125,7 +123,7 @@ spec:
     spec:
       serviceAccountName: local-path-provisioner
       priorityClassName: system-cluster-critical
-      # Scenarios power off workers, and volumes must still be created on the others.
+      # Benchmarks power off workers, and volumes must still be created on the others.
       nodeSelector:
         node-role.kubernetes.io/control-plane: ""
       containers:

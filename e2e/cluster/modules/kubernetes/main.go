@@ -1,5 +1,5 @@
 // One binary for every Kubernetes program that the local cluster runs: the
-// name it is called by says which one. One link instead of six.
+// name it is called by says which one. It is linked only once.
 package main
 
 import (
@@ -37,6 +37,7 @@ var programs = map[string]func(){
 	"kube-proxy":              serve(proxy.NewProxyCommand),
 	"kubelet":                 serve(func() *cobra.Command { return kubelet.NewKubeletCommand(context.Background()) }),
 	"kubectl":                 runKubectl,
+	"folder-provisioner":      serve(newFolderProvisionerCommand),
 }
 
 func main() {
