@@ -19,6 +19,11 @@ if TYPE_CHECKING:
 TALLY = pytest.StashKey[Tally]()
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add `--moments`."""
+    parser.addoption("--moments", type=int, help="try each accident of test_every_moment.py at only so many moments")
+
+
 @pytest.fixture(scope="session", autouse=True)
 def _prepared_process() -> Iterator[None]:
     """Prepare this process like those of the pool, and restore it for the tests that follow."""
@@ -42,7 +47,7 @@ def loop() -> Iterator[asyncio.AbstractEventLoop]:
 def pool(request: pytest.FixtureRequest) -> Iterator[JobPool]:
     """The pool, which runs the jobs of all selected tests."""
     params = (item.callspec.params for item in request.session.items if hasattr(item, "callspec"))
-    pool = JobPool([param["job"] for param in params if "job" in param])
+    pool = JobPool([param["job"] for param in params if "job" in param], request.config.getoption("moments"))
     yield pool
     pool.shutdown()
 

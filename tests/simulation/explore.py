@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from etcd_operator.kube.client import WRITE_TIMEOUT
 from etcd_operator.resources.kinds import Kind
@@ -19,10 +19,12 @@ from tests.simulation.world import World
 
 if TYPE_CHECKING:
     import asyncio
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Sequence
 
     from tests.simulation.changes import Change
     from tests.simulation.scenario import Event, Scenario
+
+T = TypeVar("T")
 
 LIMIT = 150
 """Ticks within which every run must end, however it was disturbed."""
@@ -74,10 +76,11 @@ class Tally:
 
 @dataclass(slots=True)
 class Explorer:
-    """Explores scenarios, and counts what it tries."""
+    """Explores scenarios, and counts what it tries. `moments` limits at how many moments each accident happens."""
 
     loop: asyncio.AbstractEventLoop
     tally: Tally = field(default_factory=Tally)
+    moments: int | None = None
 
     def explore(self, scenario: Scenario) -> None:
         """Try everything. Raises Violated, with the log of the run, for the first thing that goes wrong."""
@@ -91,17 +94,17 @@ class Explorer:
         forget()
 
     def interrupt(self, scenario: Scenario, accidents: Iterable[Event]) -> None:
-        """Let each accident happen at each moment of the undisturbed run at which it can."""
+        """Let each accident happen at each moment of the undisturbed run at which it can, or at `moments` of them."""
         self.tally.scenarios += 1
         proven: set[str] = set()
         moments = self.follow(World.of(scenario, self.loop), proven)
-        for accident in accidents:
-            for moment in moments:
-                if accident.when(moment.world):
-                    world = moment.world.copy()
-                    world.apply_event(accident)
-                    self.tally.perturbations += 1
-                    self.follow(world, proven)
+        for number, accident in enumerate(accidents):
+            possible = [moment for moment in moments if accident.when(moment.world)]
+            for moment in spread(possible, self.moments, offset=number):
+                world = moment.world.copy()
+                world.apply_event(accident)
+                self.tally.perturbations += 1
+                self.follow(world, proven)
         self.tally.states |= proven
         forget()
 
@@ -148,6 +151,13 @@ class Explorer:
         world.unchanged_ticks = 0
         self.tally.ticks += 1
         return world
+
+
+def spread(items: Sequence[T], count: int | None, *, offset: int) -> Sequence[T]:
+    """Return `count` evenly spaced items, or all if it is None. Consecutive offsets select different ones."""
+    if count is None or len(items) <= count:
+        return items
+    return [items[(offset + place * len(items) // count) % len(items)] for place in range(count)]
 
 
 def _mishaps(moment: Moment) -> Iterator[Disturbance]:

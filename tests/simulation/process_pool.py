@@ -42,15 +42,16 @@ class Job:
 
 @dataclass(slots=True)
 class JobPool:
-    """The processes, and the jobs that they run."""
+    """The processes, and the jobs that they run. `moments` is that of the Explorer."""
 
     jobs: Iterable[Job]
+    moments: int | None
     _pool: ProcessPoolExecutor = field(init=False)
     _results: dict[Job, Future[Tally]] = field(init=False)
 
     def __post_init__(self) -> None:
         self._pool = ProcessPoolExecutor(os.cpu_count(), mp_context=get_context("spawn"), initializer=prepare_process)
-        self._results = {job: self._pool.submit(_explored, job) for job in self.jobs}
+        self._results = {job: self._pool.submit(_explored, job, self.moments) for job in self.jobs}
 
     def result(self, job: Job) -> Tally:
         """Wait for a job, and return what was tried. Raises Violated if something went wrong."""
@@ -61,12 +62,12 @@ class JobPool:
         self._pool.shutdown(cancel_futures=True)
 
 
-def _explored(job: Job) -> Tally:
+def _explored(job: Job, moments: int | None) -> Tally:
     loop = asyncio.new_event_loop()
     # A job needs almost all of its objects until it ends. Collecting the others would take an eighth of the time.
     gc.disable()
     try:
-        explorer = Explorer(loop)
+        explorer = Explorer(loop, moments=moments)
         with cached():
             job.run(explorer)
     finally:
