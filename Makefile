@@ -4,6 +4,7 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
+INSTALL := $(BIN)/uv pip install --quiet --system-certs --python $(BIN)/python
 # `make test` ends with a table of the durations in these reports.
 PYTEST = $(BIN)/pytest --junit-xml=build/tests/$@.xml
 # The number of test files that run at the same time. Most tests mostly wait.
@@ -23,7 +24,7 @@ cluster: $(READY) ## Starts a local Kubernetes with three nodes, and prints the 
 	$(BIN)/python -m e2e.cluster up
 
 test: $(READY) ## Runs all tests, from the linter to a real Kubernetes, and prints how long they took
-	$(BIN)/python -m tests.suite
+	MOMENTS=3 $(BIN)/python -m tests.suite
 
 lint: $(READY) ## Checks style, types and imports
 	$(BIN)/ruff check .
@@ -35,13 +36,13 @@ unit: $(READY) ## Runs the unit tests
 	$(PYTEST) tests/unit --numprocesses=auto
 
 simulation: $(READY) ## Runs the operator against a simulated Kubernetes and etcd, and crashes it after every step
-	$(PYTEST) tests/simulation
+	$(PYTEST) tests/simulation $(if $(MOMENTS),--moments=$(MOMENTS))
 
 mutants: $(READY) ## Removes one safety check at a time and expects a test to fail; GUARD=quorum for some
 	$(BIN)/python -m tests.mutants $(GUARD)
 
 integration: $(READY) ## Runs the tests with real etcd 3.5, 3.6 and 3.7, and a real API server
-	$(PYTEST) tests/integration $(FILES)=4 $(SOAK)
+	$(PYTEST) tests/integration $(FILES)=5 --no-loadscope-reorder $(SOAK)
 
 e2e: scenarios serial-scenarios ## Runs all scenarios on a real Kubernetes
 
@@ -49,10 +50,10 @@ scenarios: $(READY) ## Runs the scenarios that can share the Kubernetes
 	$(PYTEST) e2e/scenarios -m "not serial" $(FILES)=4 $(SOAK)
 
 serial-scenarios: $(READY) ## Runs the scenarios that need the Kubernetes for themselves
-	$(PYTEST) e2e/scenarios -m serial $(if $(KUBECONFIG),,--kubernetes-per-worker $(FILES)=2) $(SOAK)
+	$(PYTEST) e2e/scenarios -m serial $(if $(KUBECONFIG),,--kubernetes-per-worker $(FILES)=3) $(SOAK)
 
 soak: SOAK = --soak
-soak: integration e2e ## Runs integration and e2e with all repetitions, such as 20 kills of the operator instead of 3
+soak: simulation integration e2e ## Runs the tests with all repetitions, such as 20 kills of the operator instead of 3
 
 chaos: $(READY) ## Injects random faults for SECONDS=300 with SEED, and checks that no write was lost
 	$(BIN)/python -m e2e.chaos $(if $(SECONDS),--seconds $(SECONDS)) $(if $(SEED),--seed $(SEED))
@@ -69,8 +70,10 @@ clean: $(READY) ## Deletes the local Kubernetes, but not the cache
 help: ## Shows this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-$(READY): constraints/dev.txt pyproject.toml
+# uv installs in 3 s what takes pip 45 s.
+$(READY): constraints/installer.txt constraints/dev.txt pyproject.toml
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --require-hashes --requirement constraints/dev.txt
-	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
+	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes --requirement constraints/installer.txt
+	$(INSTALL) --require-hashes --requirement constraints/dev.txt
+	$(INSTALL) --no-deps --no-build-isolation --editable .
 	touch $@

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -11,6 +12,9 @@ from tests.integration.apiserver import ApiServer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+
+SLOW_FILES = ("test_operator_process.py", "test_local_cluster.py", "test_start_guard.py")
+"""Files that wait for minutes. They start first, so that the others run in the meantime."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -24,16 +28,18 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave out tests marked `soak` without that option."""
+    """Leave out tests marked `soak` without that option, and start with the slow files."""
     left_out = [] if config.getoption("soak") else [item for item in items if item.get_closest_marker("soak")]
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
+    items.sort(key=lambda item: item.path.name not in SLOW_FILES)
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _coarse_timers() -> None:
-    """Save processor time in the Go programs that tests start, as e2e/cluster/node/start.sh does for the nodes."""
+def _go_settings() -> None:
+    """Save processor time in the Go programs that tests start, with the same settings as on the local nodes."""
     Path("/proc/self/timerslack_ns").write_text("500000")
+    os.environ["GOGC"] = "400"
 
 
 @pytest.fixture(scope="session")
