@@ -259,5 +259,6 @@ def prepare(etcd: Sequence[str]) -> None:
             image.archive  # noqa: B018 - the property writes the file
 
     with ThreadPoolExecutor(2) as pool:
-        for part in [pool.submit(builds.KUBERNETES.build), pool.submit(prepare_the_rest)]:
-            part.result()
+        kubernetes, rest = pool.submit(builds.KUBERNETES.build), pool.submit(prepare_the_rest)
+        kubernetes.result()
+        rest.result()
