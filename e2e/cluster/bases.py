@@ -1,10 +1,12 @@
-"""Debian base images: pulled from Docker Hub if it can be reached, otherwise built with mmdebstrap."""
+"""Pulls images if their registry can be reached. Builds Debian base images with mmdebstrap if it can't."""
 
-import functools
+import io
 import os
 import shutil
+import tarfile
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from contextlib import closing
 from pathlib import Path
 
 import docker
@@ -35,28 +37,35 @@ def has_image(ref: str) -> bool:
 
 
 def try_pull(ref: str) -> bool:
-    """Return whether the engine has the image `ref` of Docker Hub. Pull it first if necessary and possible."""
+    """Return whether the engine has the image `ref`. Pull it first if its registry offers it within 10 s."""
     if has_image(ref):
         return True
-    if not _hub_answers():
+    try:
+        with closing(docker.from_env(timeout=10)) as client:
+            client.api.inspect_distribution(ref)
+    except (APIError, requests.RequestException):
+        progress.note(f"{ref} can't be pulled, so it is built here")
         return False
     with progress.step(f"Pulling {ref}", usually=20):
         engine.client().images.pull(ref)
     return True
 
 
-@functools.cache
-def _hub_answers() -> bool:
-    """Return whether Docker Hub can be reached. This is checked only once, with a timeout of 10 s."""
-    hub_client = docker.from_env(timeout=10)
+def copy_programs(ref: str, programs: Iterable[str], into: Path) -> None:
+    """Copy `programs`, which are paths in the engine's image `ref`, to the folder `into`."""
+    container = engine.client().containers.create(ref, command="true")
     try:
-        hub_client.api.inspect_distribution("debian:stable-slim")
-    except (APIError, requests.RequestException):
-        progress.note("Docker Hub can't be reached: images are built from Debian packages")
-        return False
+        for program in programs:
+            chunks, _ = container.get_archive(program)
+            copy = into / Path(program).name
+            with tarfile.open(fileobj=io.BytesIO(b"".join(chunks))) as tar:
+                found = tar.extractfile(copy.name)
+                if found is None:
+                    raise LocalClusterError(f"{program} in {ref} is not a file")
+                copy.write_bytes(found.read())
+            copy.chmod(0o755)
     finally:
-        hub_client.close()
-    return True
+        container.remove()
 
 
 def build_debian(ref: str, *, release: str, packages: Sequence[str], usually: float) -> None:

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from e2e.cluster import builds
+from e2e.cluster import builds, images
 
 _KUBERNETES = builds.KUBERNETES.links
 _ETCD = ("etcd", "etcdctl", "etcdutl")
@@ -25,7 +25,7 @@ def ensure(program: str, *, version: str | None = None) -> Path:
     Raises ValueError for an unknown program or version, and LocalClusterError if a build fails.
     """
     if program in _ETCD:
-        return builds.etcd(version or "3.6").build() / program
+        return images.etcd_programs(version or "3.6") / program
     if version is not None:
         raise ValueError(f"{program} has one version only; leave `version` out")
     if program in _KUBERNETES:

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from e2e.cluster import cache, progress, versions
+from e2e.cluster import bases, cache, engine, progress, versions
 from e2e.cluster.commands import run_logged
 from e2e.cluster.prerequisites import require
 
@@ -56,12 +56,20 @@ class GoModule:
         """The name and version to show to users."""
         return f"{self.name} {self.version}"
 
-    def build(self) -> Path:
+    def build(self, *, published: str = "") -> Path:
         """Return the folder with the programs. Build them unless the cache has the same version and settings.
 
-        Raises LocalClusterError with the path of the build log if the build fails.
+        `published` is an image that has them in /usr/local/bin. If a running Docker engine can pull it, they are copied
+        from there. Raises LocalClusterError with the path of the build log if the build fails.
         """
-        return cache.get_or_build("programs", f"{self.folder}-{self.version}-{self._digest()}", self._compile)
+
+        def copy_or_compile(into: Path) -> None:
+            if published and engine.is_running() and bases.try_pull(published):
+                bases.copy_programs(published, [f"/usr/local/bin/{program}" for program in self.programs], into)
+            else:
+                self._compile(into)
+
+        return cache.get_or_build("programs", f"{self.folder}-{self.version}-{self._digest()}", copy_or_compile)
 
     def _digest(self) -> str:
         recipe = repr((self.programs, self.links, self.variables, ENVIRONMENT, self.flags))

@@ -3,14 +3,13 @@
 import io
 import shutil
 import sysconfig
-import tarfile
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from importlib import metadata
 from pathlib import Path
 
 from e2e.cluster import archives, bases, builds, cache, engine, progress, versions
-from e2e.cluster.errors import LocalClusterError
 
 NODE_BASE = f"debian:{versions.NODE_DEBIAN}-slim"
 NODE_PACKAGES = (
@@ -28,7 +27,7 @@ PUBLIC_SEAWEEDFS = "docker.io/chrislusf/seaweedfs"
 
 @dataclass(frozen=True, slots=True)
 class Image:
-    """An image that is written as an archive. It contains only programs that were built here."""
+    """An image that is written as an archive. It contains only static programs."""
 
     ref: str
     entrypoint: tuple[str, ...]
@@ -77,11 +76,16 @@ def busybox() -> Image:
 
 def etcd(version: str) -> Image:
     """Return the image of etcd `version` (`3.6` or `3.6.16`). It has no shell, and also has the public image's name."""
-    module = builds.etcd(version)
-    folder = module.build()
+    release, folder = versions.etcd_release(version), etcd_programs(version)
     files = {f"/usr/local/bin/{program}": folder / program for program in ("etcd", "etcdctl", "etcdutl")}
-    names = (f"localhost/etcd:v{module.version}", f"{PUBLIC_ETCD}:v{module.version}")
+    names = (f"localhost/etcd:v{release}", f"{PUBLIC_ETCD}:v{release}")
     return Image(names[0], ("/usr/local/bin/etcd",), files, aliases=names[1:])
+
+
+def etcd_programs(version: str) -> Path:
+    """Return the folder with etcd, etcdctl and etcdutl of `version`: those of the public image, or compiled ones."""
+    module = builds.etcd(version)
+    return module.build(published=f"{PUBLIC_ETCD}:v{module.version}")
 
 
 def seaweedfs() -> Image:
@@ -141,17 +145,5 @@ def _install(ref: str, packages: Sequence[str]) -> None:
 
 def _busybox() -> Path:
     ref = node()
-
-    def extract(into: Path) -> None:
-        container = engine.client().containers.create(ref, command="true")
-        try:
-            chunks, _ = container.get_archive("/bin/busybox")
-            with tarfile.open(fileobj=io.BytesIO(b"".join(chunks))) as tar:
-                found = tar.extractfile("busybox")
-                if found is None:
-                    raise LocalClusterError(f"{ref} has no file /bin/busybox")
-                (into / "busybox").write_bytes(found.read())
-        finally:
-            container.remove()
-
-    return cache.get_or_build("programs", f"busybox-{ref.rpartition(':')[2]}", extract) / "busybox"
+    copy = partial(bases.copy_programs, ref, ["/bin/busybox"])
+    return cache.get_or_build("programs", f"busybox-{ref.rpartition(':')[2]}", copy) / "busybox"
