@@ -1,4 +1,4 @@
-"""What the tests of a file share is replaced after a test that failed: it may have left a cluster or server broken."""
+"""Starts slow test files first, and replaces the shared fixtures of a file after one of its tests has failed."""
 
 from __future__ import annotations
 
@@ -10,6 +10,28 @@ if TYPE_CHECKING:
     from collections.abc import Generator
 
 FAILED = pytest.StashKey[bool]()
+
+SLOW_FILES = (
+    "tests/integration/test_operator_process.py",
+    "tests/integration/test_local_cluster.py",
+    "tests/integration/test_start_guard.py",
+    "e2e/scenarios/test_restore.py",
+    "e2e/scenarios/test_repair.py",
+    "e2e/scenarios/test_backups.py",
+    "e2e/scenarios/test_operator_failures.py",
+    "e2e/scenarios/test_power_cut.py",
+    "e2e/scenarios/test_apiserver_down.py",
+    "e2e/scenarios/test_chaos.py",
+    "e2e/scenarios/test_operator_upgrade.py",
+    "e2e/scenarios/test_operator_killed_in_upgrade.py",
+)
+"""Files that take minutes, in the order in which they start. If one of them came last, the other workers would idle."""
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Move the slow files to the front. Workers keep this order with `--no-loadscope-reorder`."""
+    places = {file: place for place, file in enumerate(SLOW_FILES)}
+    items.sort(key=lambda item: places.get(item.nodeid.partition("::")[0], len(places)))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -23,7 +45,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
 
 @pytest.hookimpl(wrapper=True, trylast=True)
 def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
-    """Tear down the fixtures of the file as well if the test failed, so that the next test sets them up again."""
+    """Tear down the fixtures of the file as well if the test failed: it may have left a cluster or server broken."""
     module = item.getparent(pytest.Module)
     try:
         if item.stash.get(FAILED, False) and module is not None:

@@ -13,9 +13,6 @@ from tests.integration.apiserver import ApiServer
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-SLOW_FILES = ("test_operator_process.py", "test_local_cluster.py", "test_start_guard.py")
-"""Files that wait for minutes. They start first, so that the others run in the meantime."""
-
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add `--soak`."""
@@ -28,11 +25,10 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave out tests marked `soak` without that option, and start with the slow files."""
+    """Leave out tests marked `soak` without that option."""
     left_out = [] if config.getoption("soak") else [item for item in items if item.get_closest_marker("soak")]
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
-    items.sort(key=lambda item: item.path.name not in SLOW_FILES)
 
 
 @pytest.fixture(scope="session", autouse=True)
