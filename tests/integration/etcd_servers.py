@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import re
+import shutil
 import ssl
 import time
 import urllib.request
@@ -435,9 +436,10 @@ class Lab:
                 await asyncio.to_thread(server.close)
 
     def close(self) -> None:
-        """Stop all servers."""
+        """Stop all servers and delete their files. etcd allocates 128 MB for the log of each."""
         for server in self.servers:
             server.close()
+        shutil.rmtree(self.directory)
 
 
 def tls_context(directory: Path, ca: bytes, shown: pki.KeyPair | None) -> ssl.SSLContext:
