@@ -11,9 +11,8 @@ import json
 import socket
 from dataclasses import dataclass, replace
 from enum import IntEnum, auto
-from queue import Empty, SimpleQueue
+from queue import SimpleQueue
 from threading import Event, Thread
-from time import monotonic
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
@@ -23,7 +22,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 PEER_TIMEOUT = 1.0
-"""Seconds to wait for the response of a peer. Also how long a first start waits for all of them."""
+"""Seconds to wait for a peer to accept a connection, and for each of its responses."""
 
 POLL_INTERVAL = 0.2
 """Seconds between two requests to the same peer."""
@@ -111,14 +110,14 @@ def ever_started(question: Question, peers: Sequence[str], *, wait: bool, log: C
 
 
 def _first_round(answers: SimpleQueue[Answer], peers: int) -> bool | None:
-    """Return whether the member has started, or None if the cluster has bootstrapped but can't answer yet."""
+    """Return whether the member has started, or None if the cluster has bootstrapped but can't answer yet.
+
+    Each request has a timeout, but the round has none. Otherwise a slow DNS lookup, or a low CPU limit of this
+    container, would make running peers look silent.
+    """
     heard: set[str] = set()
-    deadline = monotonic() + PEER_TIMEOUT
     while len(heard) < peers:
-        try:
-            answer = answers.get(timeout=max(0.0, deadline - monotonic()))
-        except Empty:
-            return False
+        answer = answers.get()
         heard.add(answer.peer)
         match answer.kind:
             case PeerAnswer.STARTED | PeerAnswer.NOT_STARTED:

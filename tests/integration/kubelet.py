@@ -137,8 +137,8 @@ class Running:
         here = [argument.replace(DATA_DIR, f"{self.volume}/data") for argument in arguments]
         return startcheck.main(here, termination_log=self._termination_log)
 
-    def begin_start_check(self) -> None:
-        """Start the start check in a container. It may wait for other members."""
+    def begin_start_check(self, *, millicores: int = 0) -> None:
+        """Start the start check in a container, with a CPU limit unless it is 0. It may wait for other members."""
         body = self._find(START_CHECK_CONTAINER)
         self.end_start_check()
         self._termination_log.write_text("")
@@ -149,6 +149,7 @@ class Running:
             body,
             environment={"PATH": f"{sys.prefix}/bin"},
             volumes={**python, **log},
+            millicores=millicores,
         )
         self._check.start()
 
@@ -278,6 +279,7 @@ class Running:
         *,
         environment: dict[str, str] | None = None,
         volumes: dict[str, dict[str, str]] | None = None,
+        millicores: int = 0,
     ) -> Container:
         """Create a container on the members' network, with the member's host name.
 
@@ -294,6 +296,7 @@ class Running:
             network=network.name,
             networking_config={network.name: endpoint},
             user=f"{os.getuid()}:{os.getgid()}",
+            nano_cpus=millicores * 1_000_000,
             read_only=True,
             cap_drop=["ALL"],
             volumes={**self._mounts(body), **(volumes or {})},

@@ -29,18 +29,22 @@ ABSENT = "waiting to be listed as a member"
 UNCONFIRMED = "listed as not started; waiting for a quorum to confirm it"
 
 
-def begin(cluster: Cluster, member: str, start: FirstStart) -> Running:
+def begin(cluster: Cluster, member: str, start: FirstStart, *, millicores: int = 0) -> Running:
     """Create the member's Pod and start its start check."""
     running = cluster.kubelet.create(member_pod(IDENTITY, cluster.spec, member, start=start, start_check=START_CHECK))
-    running.begin_start_check()
+    running.begin_start_check(millicores=millicores)
     return running
 
 
 def waits_in_start_check(running: Running, words: str) -> None:
     """Wait until the start check logs `words`, and check that it is still running."""
     said = [f"{running.name}: {words}"]
-    until(lambda: running.start_check_log()[-1:] == said, f"{running.name} logs {words}", seconds=WITHIN)
-    assert running.start_check_running
+    until(
+        lambda: running.start_check_log()[-1:] == said or not running.start_check_running,
+        f"{running.name} logs {words}",
+        seconds=WITHIN,
+    )
+    assert running.start_check_running, running.start_check_log()
 
 
 async def test_a_joining_member_starts_once_etcd_lists_it_and_waits_once_it_is_removed(
@@ -90,6 +94,9 @@ def test_an_emptied_member_does_not_start_even_if_bootstrap_is_enabled_for_it(cl
         assert emptied.message is not None
         assert "etcd lists it as started" in emptied.message.message
         assert not list(emptied.volume.iterdir())
+    # With so little CPU, the start check needs more than a second before it sends its first request.
+    slow = begin(cluster, member.name, FirstStart(InitialClusterState.NEW, peers=others(member.name)), millicores=25)
+    assert slow.await_start_check() is ExitCode.DATA_LOST
 
 
 def test_a_member_without_a_quorum_cannot_let_an_emptied_member_start(cluster: Cluster) -> None:

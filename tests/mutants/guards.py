@@ -15,6 +15,7 @@ from tests.mutants import (
     repair,
     restore,
     rollout,
+    start_check,
     upgrade,
     volumes,
 )
@@ -32,6 +33,7 @@ ALL = (
     *repair.ALL,
     *restore.ALL,
     *rollout.ALL,
+    *start_check.ALL,
     *upgrade.ALL,
     *volumes.ALL,
 )

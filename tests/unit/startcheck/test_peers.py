@@ -282,6 +282,20 @@ def test_a_first_member_waits_for_a_silent_peer_only_until_the_timeout() -> None
     assert peers.PEER_TIMEOUT * 0.9 < seconds < peers.PEER_TIMEOUT * 3
 
 
+def test_a_slow_start_check_does_not_mistake_a_peer_for_silent(monkeypatch: pytest.MonkeyPatch) -> None:
+    connect = socket.create_connection
+
+    def connect_late(address: tuple[str, int], timeout: float) -> socket.socket:
+        if address[0] == "localhost":
+            threading.Event().wait(10 * timeout)
+        return connect(address, timeout=DEADLINE)
+
+    monkeypatch.setattr(peers, "PEER_TIMEOUT", 0.01)
+    monkeypatch.setattr(socket, "create_connection", connect_late)
+    with listening(Peer([OTHER, STARTED])) as peer:
+        assert first_start(peer.url, UNREACHABLE)[0] is True
+
+
 def test_a_first_member_that_missed_the_bootstrap_waits_like_a_joining_member() -> None:
     with listening(Peer([OTHER])) as peer:
         late = StartCheck(peer.url, wait=False)
