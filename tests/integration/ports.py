@@ -1,21 +1,22 @@
 """Free ports for servers that need a fixed port, and keep it when they are restarted."""
 
 import fcntl
-import functools
 import os
 import random
 import socket
+import threading
 from pathlib import Path
 
 from e2e.cluster import cache
 
 _FIRST = 20000
-_RESERVATIONS = cache.folder("locks") / "ports.lock"
-_given: set[int] = set()
+_RESERVATIONS = os.open(cache.folder("locks") / "ports.lock", os.O_WRONLY | os.O_CREAT)
+_reserved: set[int] = set()
+_lock = threading.Lock()
 
 
 def free_ports(count: int) -> list[int]:
-    """Return `count` free ports. No port is returned twice, nor to two running processes.
+    """Return `count` free ports. No port is returned twice, not even to another thread or process.
 
     They are below the range that the kernel uses for outgoing connections. A port in that range could be taken before
     the server opens it.
@@ -26,25 +27,23 @@ def free_ports(count: int) -> list[int]:
     for port in candidates:
         if len(found) == count:
             break
-        if port not in _given and _reserve(port) and _is_free(port):
+        if _reserve(port) and _is_free(port):
             found.append(port)
     assert len(found) == count, f"no {count} ports are free between {_FIRST} and {lowest}"
-    _given.update(found)
     return found
 
 
 def _reserve(port: int) -> bool:
-    """Lock the byte number `port` of a shared file until this process ends. Return False if another one has it."""
-    try:
-        fcntl.lockf(_reservations(), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
-    except BlockingIOError:
-        return False
-    return True
-
-
-@functools.cache
-def _reservations() -> int:
-    return os.open(_RESERVATIONS, os.O_WRONLY | os.O_CREAT)
+    """Reserve `port` until this process ends, by locking one byte of a shared file. Return False if it is taken."""
+    with _lock:
+        if port in _reserved:
+            return False
+        try:
+            fcntl.lockf(_RESERVATIONS, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+        except BlockingIOError:
+            return False
+        _reserved.add(port)
+        return True
 
 
 def _is_free(port: int) -> bool:
