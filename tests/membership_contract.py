@@ -168,6 +168,12 @@ class TestCluster(Protocol):
     async def rest(self) -> None:
         """See `Rest`."""
 
+    async def applied(self) -> None:
+        """Wait until the leader's Raft knows that all committed entries are applied.
+
+        Until then it silently drops membership changes, although etcd may have answered the previous one.
+        """
+
     def endpoint(self, who: str) -> Endpoint:
         """Return the endpoint of a member for clients."""
 
@@ -207,6 +213,7 @@ class Runner:
                 await self.stage.rest()
                 return ""
             case _:
+                await self.stage.applied()
                 return await self._answer(deed)
 
     async def learn(self, at: str) -> str:

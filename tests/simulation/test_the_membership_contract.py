@@ -80,6 +80,9 @@ class SimulatedStage:
         self.etcd.server.now += timedelta(seconds=HEALTH_INTERVAL + 1)
         self.etcd.settle()
 
+    async def applied(self) -> None:
+        """Do nothing: the simulated etcd applies a change before it answers."""
+
     def endpoint(self, who: str) -> Endpoint:
         """Return an endpoint with the role as its host."""
         return Endpoint(who, f"{who}:2379", None)

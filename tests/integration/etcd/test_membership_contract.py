@@ -3,6 +3,8 @@
 import asyncio
 import shutil
 from dataclasses import dataclass, field
+from functools import partial
+from http.client import HTTPException
 from typing import NoReturn
 
 import pytest
@@ -51,7 +53,7 @@ class RealStage:
     running: set[str] = field(default_factory=set)
 
     async def found(self, count: int) -> None:
-        """See `Stage.found`."""
+        """See `TestCluster.found`."""
         servers = await self.lab.connected_cluster(self.client, self.version, count, arguments=self.arguments)
         leader = await leader_of(self.client, servers)
         self.servers = dict(
@@ -99,12 +101,17 @@ class RealStage:
         for who in sorted(self.running, key=lambda who: who == "leader"):
             await accepts_changes(self.client, self._server(who))
 
+    async def applied(self) -> None:
+        """See `TestCluster.applied`."""
+        for who in self.running:
+            await until(partial(self._has_applied, who))
+
     def endpoint(self, who: str) -> Endpoint:
-        """See `Stage.endpoint`."""
+        """See `TestCluster.endpoint`."""
         return self._server(who).endpoint()
 
     def peer_url(self, who: str) -> str:
-        """See `Stage.peer_url`."""
+        """See `TestCluster.peer_url`."""
         return self._server(who).peer_url
 
     def _server(self, who: str) -> Server:
@@ -114,6 +121,13 @@ class RealStage:
 
     async def _knows_that_it_votes(self, who: str) -> None:
         assert not (await self.client.status(self.endpoint(who), within=WITHIN)).is_learner, f"{who} is still a learner"
+
+    async def _has_applied(self, who: str) -> None:
+        try:
+            raft = await asyncio.to_thread(self._server(who).raft_status)
+        except (OSError, HTTPException):
+            return  # it was removed, and exits
+        assert not raft["progress"] or raft["applied"] == raft["commit"], f"the leader {who} is behind: {raft}"
 
     async def _has_noticed(self, who: str, gone: int) -> None:
         assert not (await self._server(who).active_peers())[gone], f"{who} is still connected to {gone:x}"
