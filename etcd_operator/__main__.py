@@ -7,10 +7,10 @@ from typing import Annotated
 
 import typer
 
-from etcd_operator import logs
 from etcd_operator.operator import Settings
 from etcd_operator.operator import run as run_operator
-from etcd_operator.resources.pod import StartCheckImage
+from etcd_operator.resources.pod import OperatorImage
+from etcd_operator.runtime import logs
 
 app = typer.Typer(
     add_completion=False, no_args_is_help=True, pretty_exceptions_enable=False, help="Runs etcd clusters on Kubernetes."
@@ -41,7 +41,7 @@ def run(
 ) -> None:
     """Run the operator until SIGTERM."""
     logs.configure(level=log_level, form=log_format)
-    start_check = StartCheckImage(start_check_image, start_check_pull_policy, tuple(start_check_pull_secret or ()))
+    start_check = OperatorImage(start_check_image, start_check_pull_policy, tuple(start_check_pull_secret or ()))
     settings = Settings(tuple(namespace or ()), lease_namespace, lease_name, http_port, start_check)
     asyncio.run(run_operator(settings))
 

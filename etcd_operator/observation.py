@@ -275,10 +275,10 @@ class BackupJob:
     `location` is the bucket and folder, and `spec_hash` a hash of the Job's original spec.
 
     `manifest` describes the saved backup, `test` is the result of its restore test, and `kept` the set of all backups
-    that the store still has for the cluster (etcd/name_set.py); None if not reported. `error` is the last error, or
-    what keeps the Pod from starting. `ended` is whether there will be no more reports, `succeeded` whether the Job has
-    succeeded, and `timed_out` whether Kubernetes ended it at its deadline. `pod_ends_by` is when a Pod that is being
-    deleted must have ended.
+    that the store still has for the cluster (agent_api/name_set.py); None if not reported. `error` is the last error,
+    or what keeps the Pod from starting. `ended` is whether there will be no more reports, `succeeded` whether the Job
+    has succeeded, and `timed_out` whether Kubernetes ended it at its deadline. `pod_ends_by` is when a Pod that is
+    being deleted must have ended.
     """
 
     meta: Meta

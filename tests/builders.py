@@ -50,7 +50,7 @@ from etcd_operator.resources.names import (
 )
 from etcd_operator.resources.ownership import CLUSTER_ID as CLUSTER_ID_LABEL
 from etcd_operator.resources.ownership import cluster_labels, member_labels, owner_reference, serving_label
-from etcd_operator.resources.pod import StartCheckImage
+from etcd_operator.resources.pod import OperatorImage
 from etcd_operator.resources.quantity import whole_number
 from etcd_operator.resources.services import client_service, member_service
 from etcd_operator.resources.settings import APPLIED_SETTINGS, applied_settings
@@ -63,7 +63,7 @@ if TYPE_CHECKING:
 
 NOW = datetime(2026, 11, 22, 12, 0, 0, tzinfo=UTC)
 IDENTITY = Identity(name="orders", namespace="shop", uid="0d7c3a52-6a2c-4a3f-9d0e-2f5b8c1e7a90")
-START_CHECK = StartCheckImage(reference="example.com/etcd-operator:1", pull_policy="IfNotPresent", pull_secrets=())
+START_CHECK = OperatorImage(reference="example.com/etcd-operator:1", pull_policy="IfNotPresent", pull_secrets=())
 CLUSTER_ID = 0x3A57933972CB5131
 OPERATOR_USER = "root"
 

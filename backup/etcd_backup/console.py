@@ -9,7 +9,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Self
 
 from etcd_backup.errors import BackupError
-from etcd_operator.etcd import name_set
+from etcd_operator.agent_api import name_set
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -25,7 +25,7 @@ _FEW = 3
 """How many of the `skipped` backups the result file names."""
 
 _SETS = frozenset({"kept", "users"})
-"""Lists of names that the result file has in a short form (etcd_operator/etcd/name_set.py)."""
+"""Lists of names that the result file has in a short form (etcd_operator/agent_api/name_set.py)."""
 
 
 class Output(StrEnum):

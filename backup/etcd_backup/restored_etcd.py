@@ -20,7 +20,7 @@ from cryptography.x509.oid import NameOID
 
 from etcd_backup.errors import DamagedError, EtcdError, LocalError
 from etcd_backup.etcd import Access, find_members
-from etcd_operator.etcd import restored
+from etcd_operator.agent_api import restored
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,7 @@
 """Tests a restore in steps, for containers that each have only one of the programs. The operator's Jobs do this.
 
 `prepare` writes the snapshot to a folder that the containers share. `etcdutl` restores it there and `etcd` serves the
-result, both from etcd's own image (etcd_operator/etcd/restored.py). `check` lets etcd read all of it.
+result, both from etcd's own image (etcd_operator/agent_api/restored.py). `check` lets etcd read all of it.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from etcd_backup.errors import DamagedError
 from etcd_backup.fetch import fetch
 from etcd_backup.restored_etcd import access_to, await_etcd, write_certificate
 from etcd_backup.verify import check_alarms, read_all, result
-from etcd_operator.etcd import restored
+from etcd_operator.agent_api import restored
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

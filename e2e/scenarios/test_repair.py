@@ -23,8 +23,8 @@ from e2e.support.service import service
 from e2e.support.waiting import DEADLINE, eventually, throughout
 from e2e.support.writer import Writer
 from etcd_operator.etcd.errors import EtcdError
-from etcd_operator.lease import LAST_KNOWN_REVISIONS
 from etcd_operator.resources.pod import ETCD_CONTAINER
+from etcd_operator.runtime.lease import LAST_KNOWN_REVISIONS
 
 REPLACE_AFTER = 15
 """`recovery.replaceAfter` of the clusters here, in seconds."""

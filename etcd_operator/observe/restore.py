@@ -11,7 +11,7 @@ from etcd_operator.api.backup import StoreSpec
 from etcd_operator.kube.errors import NotFound, Refused
 from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
 from etcd_operator.observe import parse
-from etcd_operator.observe.backup import container_error, in_fields, report_of, unscheduled
+from etcd_operator.observe.containers import container_error, in_fields, report_of, unscheduled
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, PROGRESS_PORT, PUBLISH, RESTORE, SPEC_HASH
 

@@ -72,7 +72,7 @@ if TYPE_CHECKING:
 
     from etcd_operator.observation import Observation
     from etcd_operator.record import MembershipRecord
-    from etcd_operator.resources.pod import StartCheckImage
+    from etcd_operator.resources.pod import OperatorImage
 
 
 def hibernate(state: ClusterState) -> Plan | None:
@@ -133,7 +133,7 @@ TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
 )
 
 
-def plan(observed: Observation, *, start_check: StartCheckImage, entropy: bytes) -> Plan:
+def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -> Plan:
     """Return what to do now for the cluster in `observed`.
 
     `start_check` is the image of the start check. New names are derived from `entropy`, at least 16 random bytes. No

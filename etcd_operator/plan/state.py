@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Observation, Pod
     from etcd_operator.plan.model import Step
     from etcd_operator.record import MembershipRecord
-    from etcd_operator.resources.pod import StartCheckImage
+    from etcd_operator.resources.pod import OperatorImage
 
 
 REQUEUE_SOON = 0.25
@@ -35,7 +35,7 @@ class ClusterState:
     # No slots: cached properties need a __dict__.
 
     observed: Observation
-    start_check: StartCheckImage
+    start_check: OperatorImage
     entropy: bytes
 
     @cached_property

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
     from etcd_operator.api.backup import StoreSpec
     from etcd_operator.api.cluster import Json
-    from etcd_operator.resources.pod import StartCheckImage
+    from etcd_operator.resources.pod import OperatorImage
 
 USER = 65532
 """The user and group of every container: those of etcd's image."""
@@ -33,7 +33,7 @@ def agent_container(
     name: str,
     arguments: Iterable[str],
     store: StoreSpec,
-    agent: StartCheckImage,
+    agent: OperatorImage,
     *,
     resources: Json,
     mounts: Iterable[Json] = (),

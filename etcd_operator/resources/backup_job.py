@@ -12,10 +12,10 @@ import json
 from functools import partial
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.restored import restore_arguments, serve_arguments
 from etcd_operator.api import GROUP
 from etcd_operator.api.cluster import ClientTLS
 from etcd_operator.api.times import duration_text
-from etcd_operator.etcd.restored import restore_arguments, serve_arguments
 from etcd_operator.resources.agent import (
     LOST_NODE,
     agent_container,
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from etcd_operator.api.backup import BackupSettings, StoreSpec
     from etcd_operator.api.cluster import ClusterSpec, Json
     from etcd_operator.observation import BackupObservation, Cluster
-    from etcd_operator.resources.pod import StartCheckImage
+    from etcd_operator.resources.pod import OperatorImage
 
 BACKUP = f"{GROUP}/backup"
 """The label of a Job and its Pods with the UID of the EtcdBackup."""
@@ -88,7 +88,7 @@ def store_path(identity: Identity, backup: str) -> str:
 
 
 def backup_job(
-    observed: BackupObservation, cluster: Cluster, settings: BackupSettings, store: StoreSpec, agent: StartCheckImage
+    observed: BackupObservation, cluster: Cluster, settings: BackupSettings, store: StoreSpec, agent: OperatorImage
 ) -> Json:
     """Return the Job for the EtcdBackup in `observed`. `agent` is the operator's own image."""
     identity, uid = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), observed.backup.meta.uid
@@ -135,7 +135,7 @@ def backup_job(
 
 
 def _pod(
-    observed: BackupObservation, cluster: Cluster, settings: BackupSettings, store: StoreSpec, agent: StartCheckImage
+    observed: BackupObservation, cluster: Cluster, settings: BackupSettings, store: StoreSpec, agent: OperatorImage
 ) -> Json:
     identity, spec = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), cluster.spec
     path = store_path(identity, observed.backup.meta.name)

@@ -39,8 +39,8 @@ __all__ = [
     "VERSION_CONTAINER",
     "FirstStart",
     "InitialClusterState",
+    "OperatorImage",
     "Restart",
-    "StartCheckImage",
     "image",
     "member_pod",
     "start_command",
@@ -69,7 +69,7 @@ INITIAL_CLUSTER_VARIABLE = "ETCD_INITIAL_CLUSTER"
 
 
 @dataclass(frozen=True, slots=True)
-class StartCheckImage:
+class OperatorImage:
     """The image of the start check: the operator's own. A new image doesn't restart any member."""
 
     reference: str
@@ -98,7 +98,7 @@ def member_pod(
     member: str,
     *,
     start: FirstStart | Restart,
-    start_check: StartCheckImage,
+    start_check: OperatorImage,
     leaving: tuple[str, ...] = (),
 ) -> Json:
     """Return the Pod of `member`, without the label `serving`.
@@ -113,7 +113,7 @@ def member_pod(
 
 
 def _body(
-    identity: Identity, spec: ClusterSpec, member: str, start: FirstStart | Restart, start_check: StartCheckImage
+    identity: Identity, spec: ClusterSpec, member: str, start: FirstStart | Restart, start_check: OperatorImage
 ) -> Json:
     labels = {**_users(spec.pod.labels), **member_labels(identity, member)}
     about = {**metadata(identity, member, labels), "annotations": _users(spec.pod.annotations)}
@@ -137,7 +137,7 @@ def _users(entries: dict[str, str]) -> dict[str, str]:
 
 
 def _spec(
-    identity: Identity, spec: ClusterSpec, member: str, start: FirstStart | Restart, start_check: StartCheckImage
+    identity: Identity, spec: ClusterSpec, member: str, start: FirstStart | Restart, start_check: OperatorImage
 ) -> Json:
     has_start_check = isinstance(start, FirstStart) or start.check_volume
     checks = [_start_check(identity, spec, member, start, start_check)] if has_start_check else []
@@ -234,7 +234,7 @@ def _image_pull(spec: ClusterSpec, start: FirstStart | Restart) -> Iterator[Json
 
 
 def _start_check(
-    identity: Identity, spec: ClusterSpec, member: str, start: FirstStart | Restart, start_check: StartCheckImage
+    identity: Identity, spec: ClusterSpec, member: str, start: FirstStart | Restart, start_check: OperatorImage
 ) -> Json:
     """Return the start check. It reads `--initial-cluster` from the same source as etcd, so they always agree."""
     initial_cluster = f"$({INITIAL_CLUSTER_VARIABLE})" if isinstance(start, FirstStart) else BOOTSTRAP_DISABLED

@@ -11,8 +11,8 @@ import hashlib
 import json
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.restored import restore_arguments
 from etcd_operator.api import GROUP
-from etcd_operator.etcd.restored import restore_arguments
 from etcd_operator.resources.agent import LOST_NODE, agent_container, agent_pod, container, store_volumes, work_volume
 from etcd_operator.resources.flags import DATA_DIR
 from etcd_operator.resources.names import METRICS_PORT, peer_url
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from etcd_operator.api.cluster import ClusterSpec, Json, RestoreSettings
     from etcd_operator.record import Restore
     from etcd_operator.resources.names import Identity
-    from etcd_operator.resources.pod import StartCheckImage
+    from etcd_operator.resources.pod import OperatorImage
 
 RESTORES = f"{GROUP}/restores"
 """The label of these Pods. They don't have the label of a member."""
@@ -61,7 +61,7 @@ def find_pod(
     spec: ClusterSpec,
     path: str,
     store: StoreSpec,
-    agent: StartCheckImage,
+    agent: OperatorImage,
 ) -> Json:
     """Return the Pod that finds the backup at `path`, or the newest one below it."""
     find = agent_container(FIND, ["describe", path], store, agent, resources=_resources(spec))
@@ -83,7 +83,7 @@ def restore_pod(
     restore: Restore,
     settings: RestoreSettings,
     store: StoreSpec,
-    agent: StartCheckImage,
+    agent: OperatorImage,
 ) -> Json:
     """Return the Pod that restores `member`, the first of the cluster, on its volume."""
     resources, secret = _resources(spec), settings.identity_secret_name
@@ -141,7 +141,7 @@ def _etcdutl(name: str, spec: ClusterSpec, arguments: tuple[str, ...]) -> Json:
     }
 
 
-def _publish(spec: ClusterSpec, member: str, agent: StartCheckImage) -> Json:
+def _publish(spec: ClusterSpec, member: str, agent: OperatorImage) -> Json:
     arguments = [f"--name={member}", f"--data-dir={DATA_DIR}", f"--restored={_RESTORED}", f"--etcd={ETCD}"]
     return {
         **container(PUBLISH, agent.reference, agent.pull_policy, _resources(spec)),

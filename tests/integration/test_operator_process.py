@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_operator.lease import LAST_KNOWN_REVISIONS
 from etcd_operator.plan.model import REQUEUE_STABLE
+from etcd_operator.runtime.lease import LAST_KNOWN_REVISIONS
 from tests.integration.apiserver import ApiServer, Json, RefusedError
 from tests.integration.operator_process import OperatorProcess, eventually, operator
 

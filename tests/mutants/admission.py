@@ -38,7 +38,7 @@ ALL = (
         ("HTTP 500 is a failure, not a rejection", "code >= 500", "code > 500"),
     ),
     *mutations(
-        "reconcile.py",
+        "runtime/reconcile.py",
         ("a step that fails on the server is reported", "except (ServerFailed, Unreachable)", "except Unreachable"),
         ("a step that times out is reported", "except (ServerFailed, Unreachable)", "except ServerFailed"),
         (
@@ -56,7 +56,7 @@ ALL = (
         ("only repairs run while the deletion of a Pod is pending", " or self._steps.stops_pod", ""),
     ),
     *mutations(
-        "backoff.py",
+        "runtime/backoff.py",
         ("a short failure is not reported", "since + FAILURE_QUIET", "since"),
         ("a failure counts from the start of the call", "since + FAILURE_QUIET", "now + FAILURE_QUIET"),
         ("a retry doesn't postpone the report", "min(reported_from, before.reported_from)", "reported_from"),

@@ -62,7 +62,7 @@ UPGRADES = mutations(
 )
 
 TAKEN = mutations(
-    "plan/backup.py",
+    "controllers/backup/plan.py",
     (
         "a backup that has ended never starts again",
         "if observed.backup.phase is not None and observed.backup.finished:",

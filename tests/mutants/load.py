@@ -6,7 +6,7 @@ from tests.mutants.mutation import mutations
 
 ALL = (
     *mutations(
-        "lease_thread.py",
+        "runtime/lease_thread.py",
         (
             "the Lease is renewed in its own thread",
             "asyncio.to_thread(asyncio.run, self._work(report))",
@@ -22,7 +22,7 @@ ALL = (
         ),
     ),
     *mutations(
-        "turns.py",
+        "runtime/turns.py",
         ("the number of parallel reconciles is limited", "self._free -= 1", "pass"),
         ("changed objects go first", "in (self._urgent, self._routine)", "in (self._routine, self._urgent)"),
         (
@@ -34,7 +34,7 @@ ALL = (
         ("a cancelled task frees its slot", "if place.done() and not place.cancelled():", "if False:"),
     ),
     *mutations(
-        "workers.py",
+        "runtime/workers.py",
         (
             "each reconcile waits for a slot",
             "self._turns.take((self._kind, namespace, name), urgent=worker.urgent)",

@@ -23,7 +23,13 @@ PACKAGE = "etcd_operator"
 NEEDED = (PACKAGE, "tests", "crds", "pyproject.toml")
 """The files and folders that the tests need."""
 
-WIDER = ("tests/unit/plan", "tests/unit/act", "tests/unit/etcd", "tests/unit/status", "tests/unit/test_reconcile.py")
+WIDER = (
+    "tests/unit/plan",
+    "tests/unit/act",
+    "tests/unit/etcd",
+    "tests/unit/status",
+    "tests/unit/runtime/test_reconcile.py",
+)
 """The tests that run if those of the module itself don't notice a mutation."""
 
 _PASSED, _FAILED = 0, 1
@@ -89,8 +95,7 @@ def _write(path: Path, source: str) -> None:
 
 
 def _own_tests(tree: Path, mutation: Mutation) -> tuple[str, ...]:
-    folder = "tests/unit/*" if "/" in mutation.module else "tests/unit"
-    found = tree.glob(f"{folder}/test_{mutation.subject}*.py")
+    found = tree.glob(f"tests/unit/**/test_{mutation.subject}*.py")
     return tuple(sorted(str(path.relative_to(tree)) for path in found))
 
 

@@ -13,18 +13,18 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator.act.execute import change_object
+from etcd_operator.agent_api import name_set
 from etcd_operator.api.times import timestamp
-from etcd_operator.etcd import name_set
-from etcd_operator.events import Recorder
+from etcd_operator.controllers.backup.reconciler import BackupReconciler
 from etcd_operator.kube.errors import KubeError, NotFound
-from etcd_operator.metrics import Metrics
 from etcd_operator.observe import parse
 from etcd_operator.observe.backups import backups_of
 from etcd_operator.plan.rules.backups import back_up
 from etcd_operator.plan.state import ClusterState
-from etcd_operator.reconcile_backup import BackupReconciler
 from etcd_operator.resources.backup_job import CHECK, PRUNE, SAVE
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.runtime.events import Recorder
+from etcd_operator.runtime.metrics import Metrics
 from tests.builders import IDENTITY, START_CHECK, Stage, an_observation, cluster_json
 from tests.simulation.controllers import collect_garbage
 from tests.simulation.kube_client import SimKube, Verb

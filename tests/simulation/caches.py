@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_operator import reconcile_cluster
+from etcd_operator.controllers import cluster
 from etcd_operator.observe import parse
 from etcd_operator.plan.planner import plan
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from etcd_operator.kube.port import Json
     from etcd_operator.observation import Observation
     from etcd_operator.plan.model import Plan
-    from etcd_operator.resources.pod import StartCheckImage
+    from etcd_operator.resources.pod import OperatorImage
 
 _PARSERS = (parse.cluster, parse.pod, parse.claim, parse.secret, parse.service, parse.budget, parse.node)
 
@@ -28,7 +28,7 @@ def cached() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patches:
         for parser in _PARSERS:
             patches.setattr(parse, parser.__name__, _once_per_object(parser))
-        patches.setattr(reconcile_cluster, "plan", _once_per_observation())
+        patches.setattr(cluster, "plan", _once_per_observation())
         yield
 
 
@@ -46,9 +46,9 @@ def _once_per_object(parser: Callable[[Json], Any]) -> Callable[[Json], Any]:
 
 def _once_per_observation() -> Callable[..., Plan]:
     """Keep the last plan for each entropy, which differs from tick to tick. Reuse it if all arguments are equal."""
-    results: dict[bytes, tuple[Observation, StartCheckImage, Plan]] = {}
+    results: dict[bytes, tuple[Observation, OperatorImage, Plan]] = {}
 
-    def planned(observed: Observation, *, start_check: StartCheckImage, entropy: bytes) -> Plan:
+    def planned(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -> Plan:
         if results.get(entropy, ())[:2] != (observed, start_check):
             results[entropy] = observed, start_check, plan(observed, start_check=start_check, entropy=entropy)
         return results[entropy][2]

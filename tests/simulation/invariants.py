@@ -28,10 +28,10 @@ Three rules can't be broken in a world with one cluster and one operator. Other 
 - I10: a backup exists once, and the newest that works stays (test_backups.py, tests/unit/backup/test_retention.py).
 - I12: no write starts without the Lease (tests/unit/kube/test_fence.py), and no change of etcd for which it leaves no
   time (tests/unit/etcd/test_fence.py, tests/unit/act/test_membership.py). A replica that was frozen has no time left
-  when it continues (tests/unit/test_lease.py), and the real one writes nothing then
+  when it continues (tests/unit/runtime/test_lease.py), and the real one writes nothing then
   (tests/integration/test_operator_process.py, e2e/scenarios/test_operator_failures.py). What it had sent before arrives
   up to a minute late in every scenario here (explore.py).
-- L5: a stuck cluster delays no other (tests/unit/test_workers.py).
+- L5: a stuck cluster delays no other (tests/unit/runtime/test_workers.py).
 """
 
 from __future__ import annotations

@@ -10,20 +10,20 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.act.execute import change_object
 from etcd_operator.api.backup import BackupPhase
-from etcd_operator.events import Recorder
-from etcd_operator.metrics import Metrics
+from etcd_operator.controllers.backup.reconciler import BackupReconciler
 from etcd_operator.observe import parse
 from etcd_operator.observe.backups import backups_of
 from etcd_operator.plan.rules.backups import back_up
 from etcd_operator.plan.schedule import LONGEST_SPREAD
 from etcd_operator.plan.state import ClusterState
-from etcd_operator.reconcile_backup import BackupReconciler
 from etcd_operator.resources.backup import SLOT, scheduled_backup
 from etcd_operator.resources.backup_job import CHECK, PRUNE, SAVE
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import Identity
-from etcd_operator.turns import Turns
-from etcd_operator.workers import Workers
+from etcd_operator.runtime.events import Recorder
+from etcd_operator.runtime.metrics import Metrics
+from etcd_operator.runtime.turns import Turns
+from etcd_operator.runtime.workers import Workers
 from tests.builders import IDENTITY, START_CHECK, Stage, an_observation, cluster_json
 from tests.simulation.backups import ended, manifest, restored
 from tests.simulation.kube_client import Call, SimKube, Verb

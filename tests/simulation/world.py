@@ -13,18 +13,18 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
-from etcd_operator.backoff import LAST_RETRY
-from etcd_operator.calls import Calls
+from etcd_operator.controllers.cluster import ClusterReconciler
 from etcd_operator.etcd.client import Endpoint, Tls
 from etcd_operator.etcd.errors import EtcdError
-from etcd_operator.events import Recorder
 from etcd_operator.kube.errors import KubeError, NotFound
-from etcd_operator.metrics import Metrics
-from etcd_operator.reconcile_cluster import ClusterReconciler
 from etcd_operator.record import read_record
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.pod import StartCheckImage
+from etcd_operator.resources.pod import OperatorImage
 from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, ENDPOINTS, KEY
+from etcd_operator.runtime.backoff import LAST_RETRY
+from etcd_operator.runtime.calls import Calls
+from etcd_operator.runtime.events import Recorder
+from etcd_operator.runtime.metrics import Metrics
 from tests.simulation import invariants
 from tests.simulation.changes import Change
 from tests.simulation.controllers import collect_garbage, expand_volumes, release_claims
@@ -57,7 +57,7 @@ NOTICED_WITHIN = timedelta(seconds=LAST_RETRY) + 2 * LONGEST_PAUSE
 LEASE = 10.0
 """Seconds that are left on the operator's Lease."""
 
-_START_CHECK = StartCheckImage("example.com/etcd-operator:1", "IfNotPresent", ())
+_START_CHECK = OperatorImage("example.com/etcd-operator:1", "IfNotPresent", ())
 _METRICS = Metrics()
 
 

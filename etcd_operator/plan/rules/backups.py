@@ -1,6 +1,6 @@
 """Creates the EtcdBackups that are due: by the schedule, and before a new minor version of etcd.
 
-A Job takes each backup (plan/backup.py), so neither waits for the other, and nothing else waits for a backup.
+A Job takes each backup (controllers/backup/), so neither waits for the other, and nothing else waits for a backup.
 """
 
 from __future__ import annotations

@@ -17,8 +17,8 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.name_set import may_have
 from etcd_operator.api.conditions import Action
-from etcd_operator.etcd.name_set import may_have
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.facts.credentials import bootstrap_disabled
 from etcd_operator.plan.facts.loss import loss, node_outage

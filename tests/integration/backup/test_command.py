@@ -24,7 +24,7 @@ from etcd_backup.errors import DamagedError, RefusedError, StoreError
 from etcd_backup.location import Location
 from etcd_backup.save import Request, save
 from etcd_backup.store import Store
-from etcd_operator.etcd import restored
+from etcd_operator.agent_api import restored
 from tests.integration.backup import etcd_process
 from tests.integration.backup.command import PROGRAM, environment, programs, run
 from tests.integration.backup.faults import Fault

@@ -7,7 +7,7 @@ import pytest
 from etcd_operator.act.membership import CHANGE_WITHIN, READ_WITHIN
 from etcd_operator.etcd.errors import EtcdError
 from etcd_operator.etcd.fence import NotLeadingError, check_lease
-from etcd_operator.lease import DURATION, RENEW_EVERY
+from etcd_operator.runtime.lease import DURATION, RENEW_EVERY
 
 
 @pytest.mark.parametrize("left", [4.0, 3.9, 0.0, -60.0])

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_operator.agent_api import name_set
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.conditions import Action, BlockReason
-from etcd_operator.etcd import name_set
 from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
 from etcd_operator.plan.facts.restore import wanted_pod
 from etcd_operator.plan.model import Create, Delete, DisarmAlarms, WriteSecret

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api.cluster import ClusterSpec
 from etcd_operator.resources.names import Identity
-from etcd_operator.resources.pod import FirstStart, Restart, StartCheckImage, member_pod
+from etcd_operator.resources.pod import FirstStart, OperatorImage, Restart, member_pod
 from etcd_operator.resources.start import InitialClusterState
 from tests.spec import shortest
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 IDENTITY = Identity(name="orders", namespace="shop", uid="0d7c3a52-6a2c-4a3f-9d0e-2f5b8c1e7a90")
 MEMBER = "orders-x7k2p"
-START_CHECK = StartCheckImage(reference="example.com/etcd-operator:1", pull_policy="IfNotPresent", pull_secrets=())
+START_CHECK = OperatorImage(reference="example.com/etcd-operator:1", pull_policy="IfNotPresent", pull_secrets=())
 FIRST_START = FirstStart(InitialClusterState.NEW)
 
 _DEFAULTS: Json = shortest()
@@ -31,9 +31,7 @@ def spec(**changes: Any) -> ClusterSpec:
     return ClusterSpec.parse(parts)
 
 
-def pod(
-    *, start: FirstStart | Restart = FIRST_START, start_check: StartCheckImage = START_CHECK, **changes: Any
-) -> Json:
+def pod(*, start: FirstStart | Restart = FIRST_START, start_check: OperatorImage = START_CHECK, **changes: Any) -> Json:
     """Return the Pod of MEMBER."""
     return member_pod(IDENTITY, spec(**changes), MEMBER, start=start, start_check=start_check)
 

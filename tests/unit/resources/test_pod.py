@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_operator.resources.pod import FirstStart, Restart, StartCheckImage, member_pod, start_command
+from etcd_operator.resources.pod import FirstStart, OperatorImage, Restart, member_pod, start_command
 from etcd_operator.resources.settings import APPLIED_SETTINGS, applied_settings
 from etcd_operator.resources.start import InitialClusterState
 from etcd_operator.startcheck import check as startcheck
@@ -159,7 +159,7 @@ def test_the_tag_of_etcds_image_is_its_version() -> None:
 
 
 def test_the_pull_secrets_of_the_user_and_of_the_start_check_are_merged() -> None:
-    start_check = StartCheckImage(reference="r", pull_policy="Always", pull_secrets=("ours", "both"))
+    start_check = OperatorImage(reference="r", pull_policy="Always", pull_secrets=("ours", "both"))
     body = pod(start_check=start_check, image={"pullSecrets": [{"name": "theirs"}, {"name": "both"}]})
     assert body["spec"]["imagePullSecrets"] == [{"name": "theirs"}, {"name": "both"}, {"name": "ours"}]
 

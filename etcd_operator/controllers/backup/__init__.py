@@ -1,0 +1,1 @@
+"""The controller of EtcdBackups. Which backups a cluster needs is decided in `plan/rules/backups.py`."""

@@ -1,0 +1,193 @@
+"""Reads one EtcdBackup, what it depends on, and what its Job reports."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.backup import BackupSpec, StoreSpec
+from etcd_operator.kube.errors import NotFound
+from etcd_operator.kube.port import Json
+from etcd_operator.observation import BackupJob, BackupObservation
+from etcd_operator.observe import parse
+from etcd_operator.observe.backups import backups_of
+from etcd_operator.observe.containers import container_error, in_fields, report_of, unscheduled
+from etcd_operator.resources.backup_job import (
+    BACKUP,
+    BACKUP_OF,
+    CHECK,
+    LOCATION,
+    PRUNE,
+    RESTORE,
+    SAVE,
+    SERVE,
+    SPEC_HASH,
+    STORE,
+    job_name,
+)
+from etcd_operator.resources.kinds import Kind
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from etcd_operator.kube.port import Kube
+
+
+_KILLED = 128
+"""Exit codes from here on name a signal."""
+
+_CRASHES = 3
+"""How often etcd must have exited on the restored data before the backup counts as damaged."""
+
+_TOO_LONG = "it took longer than backup.timeout allows"
+
+
+async def observe_backup(kube: Kube, *, namespace: str, name: str, now: datetime) -> BackupObservation:
+    """Read the EtcdBackup `name`. Raises NotFound if it is gone, and another KubeError if something can't be read.
+
+    If it has ended, nothing else is read.
+    """
+    body = await kube.get(Kind.BACKUP, namespace, name)
+    backup, spec = parse.backup(body), BackupSpec.parse(body["spec"])
+    observed = BackupObservation(
+        backup=backup,
+        namespace=namespace,
+        generation=body["metadata"]["generation"],
+        spec=spec,
+        status=body.get("status", {}),
+        at=now,
+    )
+    if backup.finished:
+        return observed
+    raw, job = await asyncio.gather(
+        _find(kube, Kind.CLUSTER, namespace, spec.cluster_name),
+        _find(kube, Kind.JOB, namespace, job_name(name, backup.meta.uid)),
+    )
+    if job is not None:
+        pods = await kube.list(Kind.POD, namespace, labels=f"{BACKUP}={backup.meta.uid}")
+        found = parse_job(job, pods)
+        if not (found.ended or found.error) and not any(parse.has_begun(pod.get("status", {})) for pod in pods):
+            found = replace(found, error=await _warning(kube, namespace, [job, *pods]))
+        observed = replace(observed, job=found)
+    if raw is None:
+        return observed
+    cluster = parse.cluster(raw)
+    settings, uid = cluster.spec.backup, cluster.meta.uid
+    store = None if settings is None else await _find(kube, Kind.STORE, namespace, settings.store_name)
+    jobs = await kube.list(Kind.JOB, namespace, labels=f"{BACKUP_OF}={uid}")
+    needs_others = observed.job is None or observed.job.kept is not None
+    return replace(
+        observed,
+        cluster=cluster,
+        cluster_spec=raw["spec"],
+        store=None if store is None else StoreSpec.parse(store["spec"]),
+        running=tuple(_owners(each for each in jobs if _end(each) is None and _owner(each) != backup.meta.uid)),
+        siblings=await backups_of(kube, namespace, spec.cluster_name, uid) if needs_others else (),
+    )
+
+
+async def _warning(kube: Kube, namespace: str, objects: Iterable[Json]) -> str:
+    """Return the newest warning about these objects.
+
+    It is the only source for why a Job has no Pod, or a Pod no volume.
+    """
+    selectors = (f"involvedObject.uid={body['metadata']['uid']},type=Warning" for body in objects)
+    lists = await asyncio.gather(*(kube.list(Kind.CORE_EVENT, namespace, fields=fields) for fields in selectors))
+    # Ignore scheduling failures: while one lasts, the Pod's conditions report it.
+    events = [event for events in lists for event in events if event.get("reason") != "FailedScheduling"]
+    newest = max(events, key=lambda event: event.get("lastTimestamp") or event.get("eventTime") or "", default={})
+    return str(newest.get("message", ""))
+
+
+async def _find(kube: Kube, kind: Kind, namespace: str, name: str) -> Json | None:
+    try:
+        return await kube.get(kind, namespace, name)
+    except NotFound:
+        return None
+
+
+def _owner(body: Json) -> str | None:
+    return parse.meta(body).owner
+
+
+def _owners(jobs: Iterable[Json]) -> Iterator[str]:
+    return (owner["name"] for job in jobs for owner in job["metadata"].get("ownerReferences", ()))
+
+
+def parse_job(job: Json, pods: Sequence[Json]) -> BackupJob:
+    """Return what a Job's containers have reported, those of the newest Pod last.
+
+    The Job has ended when its last container has, even if an injected container continues.
+    """
+    end, reports, errors, ended = _end(job), dict[str, Json](), dict[str, str](), False
+    unrestorable: Json | None = None
+    crashed: Json | None = None
+    for pod in sorted(pods, key=lambda pod: str(pod["metadata"]["creationTimestamp"])):
+        status = pod.get("status", {})
+        errors = {"": unscheduled(status)}
+        for container in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
+            name, over = container["name"], container.get("state", {}).get("terminated")
+            errors[name] = container_error(container)
+            if over is not None:
+                reports[name] = reports.get(name, {}) | report_of(over)
+                unrestorable = _unrestorable(over, errors[name]) if name == RESTORE else unrestorable
+                ended = ended or name == PRUNE
+            crashed = _crashes(container) if name == SERVE else crashed
+    if crashed is not None and CHECK not in reports:  # it would wait until the timeout
+        unrestorable, ended, errors[RESTORE] = crashed, True, crashed["message"]
+    own = [in_fields(errors.get(name, "")) for name in (SAVE, RESTORE, CHECK, PRUNE)]
+    # In the end, the server of the restore test is killed, which is no error.
+    others = () if ended else errors.values()
+    error = next(filter(None, (*own, *others, end)), "")
+    saved, checked, pruned = (reports.get(name, {}) for name in (SAVE, CHECK, PRUNE))
+    meta = parse.meta(job)
+    return BackupJob(
+        meta=meta,
+        store=meta.annotations.get(STORE, ""),
+        location=meta.annotations.get(LOCATION, ""),
+        spec_hash=meta.annotations.get(SPEC_HASH, ""),
+        cluster_uid=meta.labels.get(BACKUP_OF, ""),
+        manifest=saved.get("manifest") or None,
+        test=checked.get("restoreTest") or saved.get("restoreTest") or unrestorable,
+        kept=pruned.get("kept"),
+        error=error,
+        ended=ended or end is not None,
+        succeeded=end == "",
+        timed_out=end == _TOO_LONG,
+        pod_ends_by=max(_ends_by(meta.uid, pods), default=None),
+    )
+
+
+def _unrestorable(over: Json, error: str) -> Json | None:
+    """Return a failed restore test if etcdutl can't read the snapshot; None if it was killed or had no space."""
+    if not 0 < over["exitCode"] < _KILLED or "no space left on device" in error:
+        return None
+    return {"passed": False, "message": error, "testedAt": over.get("finishedAt", "")}
+
+
+def _crashes(container: Json) -> Json | None:
+    """Return a failed restore test if etcd keeps exiting on the restored data. None if it doesn't."""
+    over = container.get("lastState", {}).get("terminated")
+    if over is None or container.get("restartCount", 0) < _CRASHES:
+        return None
+    return _unrestorable(over, container_error({"name": SERVE, "state": {"terminated": over}}))
+
+
+def _ends_by(job_uid: str, pods: Iterable[Json]) -> Iterator[datetime]:
+    """Yield when Pods of this Job that are being deleted must have ended."""
+    for pod in pods:
+        until, phase = pod["metadata"].get("deletionTimestamp"), pod["status"].get("phase")
+        if until is not None and phase not in {"Succeeded", "Failed"} and _owner(pod) == job_uid:
+            yield datetime.fromisoformat(until)
+
+
+def _end(job: Json) -> str | None:
+    """Return how the Job ended, empty for success; None while it runs."""
+    for condition in job.get("status", {}).get("conditions", ()):
+        if condition["type"] in {"Complete", "Failed"} and condition["status"] == "True":
+            if condition.get("reason") == "DeadlineExceeded":
+                return _TOO_LONG
+            return f"{condition.get('reason')}: {condition.get('message')}" if condition["type"] == "Failed" else ""
+    return None

@@ -1,0 +1,178 @@
+"""Plans an EtcdBackup: when its Job can start, and what its result was."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from math import inf
+from typing import TYPE_CHECKING
+
+from etcd_operator.agent_api.name_set import may_have
+from etcd_operator.api.backup import BackupPhase
+from etcd_operator.api.conditions import ConditionType
+from etcd_operator.plan.model import Create, Delete
+from etcd_operator.resources.backup_job import backup_job, spec_hash
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import CLUSTER_UID
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_operator.api.cluster import Json
+    from etcd_operator.observation import Backup, BackupJob, BackupObservation, Cluster
+    from etcd_operator.plan.model import Step
+    from etcd_operator.resources.pod import OperatorImage
+
+REQUEUE_BACKUP = 10.0
+"""Seconds between reconciles of a backup that is waiting or running, in case watch events are lost."""
+
+REPEATED_FOR = timedelta(hours=2)
+"""Maximum age of a backup whose Job is repeated because its result was lost.
+
+Something may be deleting every Pod.
+"""
+
+POD_ENDS_WITHIN = timedelta(seconds=10)
+"""How long after its deadline a Pod has ended, unless its node is unreachable."""
+
+LOST = "its Pod was deleted before the operator could read the result"
+
+
+@dataclass(frozen=True, slots=True)
+class BackupPlan:
+    """The phase of a backup with a message for users, and the next steps.
+
+    `has_result` is whether the Job has ended with a backup. The backup is complete only when the Job is deleted,
+    because a Pod that an injected container keeps running would block the next backup.
+    """
+
+    phase: BackupPhase
+    message: str = ""
+    steps: tuple[Step, ...] = ()
+    has_result: bool = False
+    requeue_after: float = REQUEUE_BACKUP
+
+
+def plan_backup(observed: BackupObservation, *, agent: OperatorImage) -> BackupPlan:
+    """Return what to do for the EtcdBackup in `observed`. `agent` is the operator's own image.
+
+    An EtcdBackup that has ended is never started again.
+    """
+    if observed.backup.phase is not None and observed.backup.finished:
+        return BackupPlan(observed.backup.phase, requeue_after=inf)
+    if observed.backup.meta.deleting:  # a finalizer may delay that
+        return BackupPlan(observed.backup.phase or BackupPhase.WAITING, "it is being deleted")
+    if observed.job is not None:
+        return _running(observed, observed.job, agent)
+    if "restoreTest" in observed.status:
+        return BackupPlan(BackupPhase.COMPLETE, observed.status.get("message", ""))
+    return _start(observed, agent)
+
+
+def _start(observed: BackupObservation, agent: OperatorImage) -> BackupPlan:
+    """Create the Job, or report what is missing."""
+    cluster, name = observed.cluster, observed.spec.cluster_name
+    uid = observed.status.get("clusterUID") or observed.backup.meta.labels.get(CLUSTER_UID)
+    if uid is not None and (cluster is None or cluster.meta.uid != uid):
+        why = f"its EtcdCluster {name} (UID {uid}) was deleted: `etcd-backup list` shows its backups"
+        return BackupPlan(BackupPhase.COMPLETE if "path" in observed.status else BackupPhase.FAILED, why)
+    if cluster is None or cluster.spec.backup is None or observed.store is None:
+        return BackupPlan(BackupPhase.WAITING, _missing(observed))
+    if why := next(_unready(observed, cluster), ""):
+        return BackupPlan(BackupPhase.WAITING, why)
+    body = _job(observed, agent)
+    create = Create(Kind.JOB, body["metadata"]["name"], body, f"{observed.backup.meta.name} is to be saved")
+    return BackupPlan(BackupPhase.SAVING, "", (create,))
+
+
+def _job(observed: BackupObservation, agent: OperatorImage) -> Json:
+    """Return the Job as it would be created now, or an empty object if something is missing."""
+    cluster, store = observed.cluster, observed.store
+    if cluster is None or cluster.spec.backup is None or store is None:
+        return {}
+    running = replace(
+        cluster, spec=replace(cluster.spec, version=cluster.record.target_version or cluster.spec.version)
+    )
+    return backup_job(observed, running, cluster.spec.backup, store, agent)
+
+
+def _missing(observed: BackupObservation) -> str:
+    """Return which object or setting is missing, and how to fix it."""
+    name, cluster = observed.spec.cluster_name, observed.cluster
+    if cluster is None:
+        return f"there is no EtcdCluster {name} in this namespace"
+    if cluster.spec.backup is None:
+        return f"EtcdCluster {name} has no spec.backup: set spec.backup.storeName"
+    return (
+        f"there is no EtcdBackupStore {cluster.spec.backup.store_name} in this namespace: create it, or correct "
+        f"spec.backup.storeName of EtcdCluster {name}"
+    )
+
+
+def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
+    """Return what the backup is waiting for."""
+    name = cluster.meta.name
+    if cluster.meta.deleting:
+        yield f"EtcdCluster {name} is being deleted"
+    if cluster.spec.paused:
+        yield f"EtcdCluster {name} is paused"
+    if not cluster.record.accepts_clients:
+        yield f"EtcdCluster {name} has not started yet"
+    if not cluster.spec.replicas:
+        yield f"EtcdCluster {name} is hibernated"
+    quorum = (each for each in cluster.status.get("conditions", ()) if each["type"] == ConditionType.HAS_QUORUM)
+    if any(each["status"] == "False" for each in quorum):
+        yield f"EtcdCluster {name} has no quorum"
+    if other := next(iter((*observed.running, *_ahead(observed))), ""):
+        yield f"waits for {other}: only one backup of a cluster runs at a time"
+
+
+def _ahead(observed: BackupObservation) -> Iterator[str]:
+    """Return the older unfinished backups. Only one backup may start at a time."""
+    own = (observed.backup.created, observed.backup.meta.name)
+    waiting = (
+        (each.created, each.meta.name) for each in observed.siblings if not (each.finished or each.meta.deleting)
+    )
+    return (name for created, name in sorted(waiting) if (created, name) < own)
+
+
+def _running(observed: BackupObservation, job: BackupJob, agent: OperatorImage) -> BackupPlan:
+    saved = job.manifest is not None or "path" in observed.status
+    phase = BackupPhase.TESTING if saved else BackupPhase.SAVING
+    if job.meta.deleting:
+        return BackupPlan(phase, observed.status.get("message", ""))
+    if job.pod_ends_by is not None and observed.at - job.pod_ends_by > POD_ENDS_WITHIN:
+        # Kubernetes starts no other Pod before this one has ended, which a lost node never reports.
+        return BackupPlan(phase, steps=(Delete(Kind.JOB, job.meta, "its node is lost; another Job continues"),))
+    if not job.ended:
+        outdated = job.error and not saved and (body := _job(observed, agent)) and spec_hash(body) != job.spec_hash
+        again = Delete(Kind.JOB, job.meta, "it can't start, and its settings have changed")
+        return BackupPlan(phase, job.error, (again,) if outdated else ())
+    lost = job.manifest is None and job.succeeded
+    if lost and observed.at - observed.backup.created < REPEATED_FOR:
+        return BackupPlan(phase, steps=(Delete(Kind.JOB, job.meta, f"{LOST}; the next Job repeats it"),))
+    if not saved:
+        return BackupPlan(BackupPhase.FAILED, _cause(observed, job))
+    gone = (
+        Delete(Kind.BACKUP, other.meta, f"the retention no longer covers {other.meta.name}")
+        for other in observed.siblings
+        if _is_gone(other, observed, job)
+    )
+    end = Delete(Kind.JOB, job.meta, f"{observed.backup.meta.name} is complete")
+    message = "" if job.kept is not None else job.error
+    return BackupPlan(BackupPhase.TESTING, message, (end, *gone), has_result=True)
+
+
+def _cause(observed: BackupObservation, job: BackupJob) -> str:
+    """Return why there is no backup. After a timeout the Pod is gone, but the status still has its last message."""
+    before = observed.status.get("message", "")
+    return f"{job.error}; before: {before}" if job.timed_out and before else job.error or LOST
+
+
+def _is_gone(other: Backup, observed: BackupObservation, job: BackupJob) -> bool:
+    """Return whether the retention has kept the backup `other` until the Job of this backup applied it."""
+    saved = observed.status.get("createdAt") if job.manifest is None else job.manifest["createdAt"]
+    if job.kept is None or saved is None or other.saved_at is None or not other.finished or other.meta.deleting:
+        return False
+    was_there = other.location == job.location and other.saved_at < datetime.fromisoformat(saved)
+    return was_there and not may_have(job.kept, other.meta.name)

@@ -1,0 +1,124 @@
+"""The status of an EtcdBackup."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from math import ceil
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.backup import BackupPhase, RestoreResult
+from etcd_operator.api.times import duration_text, timestamp
+from etcd_operator.controllers.backup.plan import LOST
+
+if TYPE_CHECKING:
+    from etcd_operator.api.cluster import Json
+    from etcd_operator.controllers.backup.plan import BackupPlan
+    from etcd_operator.observation import BackupJob, BackupObservation
+    from etcd_operator.plan.model import Blocker
+
+COMPLETE, RESTORABLE = "Complete", "Restorable"
+"""The conditions."""
+
+_LASTING = frozenset(
+    {
+        "storeName",
+        "location",
+        "clusterUID",
+        "path",
+        "createdAt",
+        "duration",
+        "size",
+        "storedSize",
+        "revision",
+        "etcdVersion",
+        "restoreTest",
+    }
+)
+"""Fields that stay in the status although the Pod that reported them is gone."""
+
+
+def build_backup_status(observed: BackupObservation, plan: BackupPlan, blocked: tuple[Blocker, ...]) -> Json:
+    """Return the new status. A backup that has ended keeps its status."""
+    if observed.backup.finished:
+        return observed.status
+    message = blocked[0].message if blocked else plan.message
+    # The next one in the schedule takes the place of one that waits, so one without a Job must not seem to run.
+    refused = plan.phase is BackupPhase.SAVING and observed.job is None and blocked
+    phase = BackupPhase.WAITING if refused else plan.phase
+    cluster = observed.cluster
+    status: Json = {key: value for key, value in observed.status.items() if key in _LASTING}
+    if plan.phase is BackupPhase.SAVING and cluster is not None and cluster.spec.backup is not None:
+        status |= {"storeName": cluster.spec.backup.store_name, "clusterUID": cluster.meta.uid}
+    status |= {"phase": str(phase), "message": message}
+    if observed.job is not None:
+        status |= {
+            "storeName": observed.job.store,
+            "location": observed.job.location,
+            "clusterUID": observed.job.cluster_uid,
+        }
+        status |= {} if observed.job.manifest is None or phase is BackupPhase.FAILED else _saved(observed.job.manifest)
+        status |= {"restoreTest": _restore_test(observed, observed.job)} if plan.has_result else {}
+    if phase is BackupPhase.COMPLETE and "restoreTest" not in status:
+        status["restoreTest"] = {"result": str(RestoreResult.UNTESTED), "message": message}
+    status["conditions"] = _conditions(observed, phase, status, message)
+    return {key: value for key, value in status.items() if value != ""}
+
+
+def _saved(manifest: Json) -> Json:
+    return {
+        "path": f"{manifest['cluster']}/{manifest['clusterUID']}/{manifest['name']}",
+        "createdAt": manifest["createdAt"],
+        "duration": _seconds(manifest["durationSeconds"]),
+        "size": _size(manifest["snapshot"]["sizeBytes"]),
+        "storedSize": _size(manifest["data"]["sizeBytes"]),
+        "revision": manifest["snapshot"]["revision"],
+        "etcdVersion": manifest["etcd"]["version"],
+    }
+
+
+def _restore_test(observed: BackupObservation, job: BackupJob) -> Json:
+    if not observed.spec.restore_test:
+        return {"result": str(RestoreResult.OFF)}
+    if job.test is None:
+        instead = "; the next scheduled backup will be tested instead" if observed.backup.scheduled else ""
+        return {"result": str(RestoreResult.UNTESTED), "message": f"{job.error or LOST}{instead}"}
+    result = RestoreResult.PASSED if job.test["passed"] else RestoreResult.FAILED
+    test = {"result": str(result), "message": job.test["message"], "time": job.test["testedAt"]}
+    if job.test["passed"]:
+        test |= {"duration": _seconds(job.test["restoreSeconds"]), "keys": job.test["keys"]}
+    return {key: value for key, value in test.items() if value != ""}
+
+
+def _size(count: int) -> str:
+    """Return a number of bytes in a readable form, such as 1.3Gi."""
+    for power, unit in ((3, "Gi"), (2, "Mi")):
+        if count >= 1024**power:
+            return f"{count / 1024**power:.1f}{unit}"
+    return f"{ceil(count / 1024)}Ki"
+
+
+def _seconds(seconds: float) -> str:
+    return duration_text(timedelta(seconds=max(1, round(seconds))))
+
+
+def _conditions(observed: BackupObservation, phase: BackupPhase, status: Json, message: str) -> list[Json]:
+    result = status.get("restoreTest", {}).get("result", RestoreResult.UNTESTED)
+    tested = {RestoreResult.PASSED: "True", RestoreResult.FAILED: "False"}.get(result, "Unknown")
+    findings = {
+        COMPLETE: ("True" if phase is BackupPhase.COMPLETE else "False", str(phase), message),
+        RESTORABLE: (tested, str(result), status.get("restoreTest", {}).get("message", "")),
+    }
+    old = {condition["type"]: condition for condition in observed.status.get("conditions", ())}
+    return [
+        {
+            "type": kind,
+            "status": found,
+            "reason": reason,
+            "message": text,
+            "observedGeneration": observed.generation,
+            "lastTransitionTime": old[kind]["lastTransitionTime"]
+            if old.get(kind, {}).get("status") == found
+            else timestamp(observed.at),
+        }
+        for kind, (found, reason, text) in findings.items()
+    ]

@@ -1,0 +1,1 @@
+"""What all controllers need: watches, leader election, workers, the reconcile loop, events, metrics and logs."""

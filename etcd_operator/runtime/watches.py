@@ -1,0 +1,164 @@
+"""Wakes the worker of an object when Kubernetes reports a change. This is the only module that uses kopf."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import ssl
+from typing import TYPE_CHECKING, Any
+
+import aiohttp
+import kopf
+
+from etcd_operator.api import GROUP, VERSION
+from etcd_operator.api.backup import BackupPhase
+from etcd_operator.resources.backup_job import BACKUP
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import CLUSTER
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from etcd_operator.runtime.workers import Workers
+
+
+WATCHED = (
+    ("", "pods"),
+    ("", "persistentvolumeclaims"),
+    ("", "secrets"),
+    ("", "services"),
+    ("policy", "poddisruptionbudgets"),
+)
+"""API group and plural of the watched resources.
+
+With the group, kopf doesn't query other APIs, which may be unavailable.
+"""
+
+JOBS = ("batch", "v1", "jobs")
+"""The Jobs of backups. They have a label, and their owner is the EtcdBackup."""
+
+LOGIN_PAUSE = 2.0
+"""Seconds before credentials that the API server rejected are read again."""
+
+
+class _Backoff:
+    """kopf's delays between attempts to reach the API server.
+
+    They never end, because the API server may be down for any time.
+    """
+
+    def __iter__(self) -> Iterator[float]:
+        return itertools.chain((0.5, 1.0, 2.0), itertools.repeat(5.0))
+
+
+class _NoDiffs(kopf.DiffBaseStorage):
+    """Keeps kopf from copying every object that changes, to compare it later. No handler needs the differences."""
+
+    def build(self, **_: Any) -> kopf.BodyEssence:
+        return kopf.BodyEssence()
+
+    def fetch(self, **_: Any) -> None:
+        return None
+
+    def store(self, **_: Any) -> None:
+        return None
+
+
+async def watch(
+    workers: Mapping[Kind, Workers],
+    *,
+    namespaces: tuple[str, ...],
+    identity: Any,
+    ready: asyncio.Event,
+    stop: asyncio.Event,
+) -> None:
+    """Watch `namespaces`, or all if there are none, until `stop` is set. Sets `ready` once the watches run."""
+    await kopf.operator(
+        registry=_registry(workers),
+        settings=_kopf_settings(),
+        standalone=True,
+        identity=identity,
+        clusterwide=not namespaces,
+        namespaces=namespaces,
+        ready_flag=ready,
+        stop_flag=stop,
+    )
+
+
+def is_unfinished(backup: Mapping[str, Any]) -> bool:
+    """Return whether an EtcdBackup needs a worker. Finished ones don't."""
+    return (backup.get("status") or {}).get("phase") not in {BackupPhase.COMPLETE, BackupPhase.FAILED}
+
+
+def _registry(workers: Mapping[Kind, Workers]) -> kopf.OperatorRegistry:
+    registry, logins = kopf.OperatorRegistry(), itertools.count()
+
+    async def login(**kwargs: Any) -> kopf.AiohttpSession | None:
+        await asyncio.sleep(LOGIN_PAUSE if next(logins) else 0)
+        found = kopf.login_with_service_account(**kwargs) or kopf.login_with_kubeconfig(**kwargs)
+        return None if found is None else _session(found)
+
+    async def cluster_changed(namespace: str | None, name: str | None, event: kopf.RawEvent, **_: Any) -> None:
+        _wake(workers, Kind.CLUSTER, namespace, name, event)
+
+    async def object_changed(namespace: str | None, labels: kopf.Labels, event: kopf.RawEvent, **_: Any) -> None:
+        _wake(workers, Kind.CLUSTER, namespace, labels.get(CLUSTER), event)
+
+    kopf.on.login(registry=registry)(login)
+    kopf.on.event(GROUP, VERSION, "etcdclusters", registry=registry)(cluster_changed)
+    for group, plural in WATCHED:
+        kopf.on.event(group, "v1", plural, registry=registry)(object_changed)
+    if Kind.BACKUP in workers:
+        _watch_backups(registry, workers)
+    return registry
+
+
+def _watch_backups(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Workers]) -> None:
+    async def backup_changed(
+        namespace: str | None, name: str | None, body: kopf.Body, event: kopf.RawEvent, **_: Any
+    ) -> None:
+        _wake(workers, Kind.CLUSTER, namespace, body.get("spec", {}).get("clusterName"), event)
+        if is_unfinished(body):
+            _wake(workers, Kind.BACKUP, namespace, name, event)
+
+    async def job_changed(namespace: str | None, meta: kopf.Meta, event: kopf.RawEvent, **_: Any) -> None:
+        for owner in meta.get("ownerReferences", ()):
+            _wake(workers, Kind.BACKUP, namespace, owner["name"], event)
+
+    kopf.on.event(GROUP, VERSION, "etcdbackups", registry=registry)(backup_changed)
+    kopf.on.event(*JOBS, registry=registry)(job_changed)
+
+
+def _wake(
+    workers: Mapping[Kind, Workers], kind: Kind, namespace: str | None, name: str | None, event: kopf.RawEvent
+) -> None:
+    """Wake the worker of an object. Events without a type come from the initial list of a watch."""
+    if namespace and name:
+        workers[kind].wake(namespace, name, changed=event["type"] is not None)
+
+
+def _session(found: kopf.ConnectionInfo) -> kopf.AiohttpSession:
+    """Return the HTTP session for kopf.
+
+    kopf gives up if the API server rejects credentials that are equal to rejected ones, which also happens while its
+    etcd is down. No two sessions are equal. Also, Python 3.13 and later reject the certificates of older installations,
+    because they lack an authority key identifier (see kube/client.py).
+    """
+    context = found.as_ssl_context()
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    session = aiohttp.ClientSession(
+        connector=aiohttp.TCPConnector(limit=0, ssl=context), headers=found.as_http_headers(), proxy=found.proxy_url
+    )
+    return kopf.AiohttpSession(server=found.server, default_namespace=found.default_namespace, aiohttp_session=session)
+
+
+def _kopf_settings() -> kopf.OperatorSettings:
+    settings = kopf.OperatorSettings()
+    settings.posting.enabled = False
+    settings.scanning.disabled = True
+    settings.networking.error_backoffs = _Backoff()
+    settings.persistence.diffbase_storage = _NoDiffs()
+    for group, plural in WATCHED:
+        settings.watching.label_selectors[group, "v1", plural] = CLUSTER
+    settings.watching.label_selectors[JOBS] = BACKUP
+    return settings

@@ -1,0 +1,216 @@
+"""Runs one worker task per object, so that a slow object never delays another.
+
+A limited number of objects is reconciled at the same time. Objects that have changed go before routine reconciles.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import time
+import zlib
+from dataclasses import dataclass, field
+from math import inf
+from typing import TYPE_CHECKING, Protocol
+
+import structlog
+
+from etcd_operator.kube.errors import KubeError, NotFound
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.runtime.turns import Turns
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Container
+
+    from etcd_operator.kube.port import Json, Kube
+    from etcd_operator.runtime.metrics import Metrics
+
+FIRST_RETRY, LAST_RETRY = 0.5, 15.0
+"""The first and the longest delay after a failed reconcile, in seconds. The delay doubles in between."""
+
+MIN_INTERVAL = 0.1
+"""Minimum seconds between two reconciles.
+
+The events caused by the first one arrive in this time, and the next handles them all.
+"""
+
+RESYNC = 30.0
+"""Default seconds between two lists of all objects, which make up for lost watch events."""
+
+ROUTINE = 5.0
+"""A reconcile that requests the next one after this many seconds or more has nothing to do."""
+
+ROUTINE_LOOKS = 50.0
+"""Routine reconciles per second for all clusters together. Each takes about 12 ms of CPU time."""
+
+Key = tuple[Kind, str, str]
+"""Kind, namespace and name."""
+
+_LOGGED = {Kind.CLUSTER: "cluster", Kind.BACKUP: "backup"}
+"""The log field for the object's name."""
+
+log = structlog.get_logger()
+
+
+class SupportsReconcile(Protocol):
+    """What a worker runs repeatedly."""
+
+    @property
+    def cluster(self) -> str:
+        """The name of the EtcdCluster in metrics."""
+
+    async def reconcile(self) -> float:
+        """Reconcile once. Returns the seconds until the next time, or infinity. Raises NotFound."""
+
+    async def close(self) -> None:
+        """Release all resources."""
+
+
+@dataclass(slots=True)
+class _Worker:
+    task: asyncio.Task[None]
+    wake: asyncio.Event = field(default_factory=asyncio.Event)
+    urgent: bool = False
+
+
+class Workers:
+    """The workers for all objects of one kind, while this replica leads.
+
+    `wanted` returns whether a listed object needs a worker. `retain_only` is called with the UIDs of all objects after
+    each complete list, to drop data about deleted ones. `turns` may be shared with other kinds.
+    """
+
+    def __init__(
+        self,
+        kube: Kube,
+        kind: Kind,
+        *,
+        start: Callable[[str, str], SupportsReconcile],
+        namespaces: tuple[str, ...],
+        metrics: Metrics,
+        wanted: Callable[[Json], bool] = lambda _: True,
+        retain_only: Callable[[Container[str]], None] = lambda _: None,
+        turns: Turns[Key] | None = None,
+        resync: float = RESYNC,
+    ) -> None:
+        self._kube = kube
+        self._resync_after = resync
+        self._kind = kind
+        self._wanted = wanted
+        self._start = start
+        self._namespaces = namespaces or (None,)
+        self._metrics = metrics
+        self._retain_only = retain_only
+        self._workers: dict[tuple[str, str], _Worker] = {}
+        self._turns = Turns[Key]() if turns is None else turns
+        self._leading = False
+
+    def wake(self, namespace: str, name: str, *, changed: bool = True) -> None:
+        """Reconcile the object now. If it has `changed`, it goes before all routine reconciles.
+
+        Does nothing while another replica leads.
+        """
+        if not self._leading:
+            return
+        worker = self._workers.get((namespace, name))
+        if worker is None:
+            task = asyncio.create_task(self._run(namespace, name), name=f"{self._kind.value.kind} {namespace}/{name}")
+            self._workers[namespace, name] = worker = _Worker(task)
+        worker.wake.set()
+        if changed:
+            worker.urgent = True
+            self._turns.hurry((self._kind, namespace, name))
+
+    async def lead(self) -> None:
+        """Run the workers until cancelled. All of them have ended when this returns."""
+        self._leading = True
+        try:
+            while True:
+                await self._resync()
+                await asyncio.sleep(self._resync_after)
+        finally:
+            self._leading = False
+            tasks = [worker.task for worker in self._workers.values()]
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+            self._workers.clear()
+
+    async def _resync(self) -> None:
+        uids: set[str] = set()
+        all_listed = True
+        for namespace in self._namespaces:
+            try:
+                for body in await self._kube.list(self._kind, namespace):
+                    about = body["metadata"]
+                    uids.add(about["uid"])
+                    key = (about["namespace"], about["name"])
+                    if key not in self._workers and self._wanted(body):
+                        self.wake(*key, changed=False)
+            except KubeError as error:
+                log.warning(
+                    "objects could not be listed",
+                    kind=self._kind.value.kind,
+                    namespace=namespace,
+                    error=error.message,
+                )
+                all_listed = False
+        if all_listed:
+            self._retain_only(uids)
+
+    async def _run(self, namespace: str, name: str) -> None:
+        structlog.contextvars.bind_contextvars(namespace=namespace, **{_LOGGED[self._kind]: name})
+        reconciler = self._start(namespace, name)
+        pause = FIRST_RETRY
+        try:
+            while True:
+                worker = self._workers[namespace, name]
+                wake = worker.wake
+                try:
+                    async with self._turns.take((self._kind, namespace, name), urgent=worker.urgent):
+                        wake.clear()
+                        worker.urgent = False
+                        delay = await self._timed(reconciler, namespace)
+                    if delay == inf and not wake.is_set():
+                        return
+                    worker.urgent = worker.urgent or delay < ROUTINE
+                    delay = self._spread(delay, name)
+                    pause = FIRST_RETRY
+                except NotFound:
+                    if wake.is_set():
+                        continue
+                    log.info("the object is gone")
+                    return
+                except KubeError as error:
+                    log.warning("reconcile failed", error=error.message)
+                    delay = min(error.retry_after or pause, LAST_RETRY)
+                    pause = min(2.0 * pause, LAST_RETRY)
+                except Exception:
+                    # A bug must neither end the worker nor go unnoticed.
+                    log.exception("reconcile crashed")
+                    delay = LAST_RETRY
+                await asyncio.sleep(MIN_INTERVAL)
+                with contextlib.suppress(TimeoutError):
+                    await asyncio.wait_for(wake.wait(), max(delay - MIN_INTERVAL, 0.0))
+        finally:
+            self._workers.pop((namespace, name), None)
+            if self._kind is Kind.CLUSTER:
+                self._metrics.forget(namespace, name)
+            await reconciler.close()
+
+    def _spread(self, delay: float, name: str) -> float:
+        """Return the seconds until the next routine reconcile: longer with many clusters, and never the same."""
+        if delay < ROUTINE:
+            return delay
+        share = 0.75 + zlib.crc32(name.encode()) % 1000 / 2000
+        return max(delay, len(self._workers) / ROUTINE_LOOKS * share)
+
+    async def _timed(self, reconciler: SupportsReconcile, namespace: str) -> float:
+        started, outcome = time.perf_counter(), "failed"
+        try:
+            delay = await reconciler.reconcile()
+            outcome = "done"
+            return delay
+        finally:
+            self._metrics.reconciles.labels(namespace, reconciler.cluster, outcome).inc()
+            self._metrics.reconcile_seconds.observe(time.perf_counter() - started)
