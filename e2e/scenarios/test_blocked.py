@@ -25,6 +25,7 @@ def test_a_node_selector_that_matches_no_node_is_reported_and_can_be_corrected(o
 
 
 def test_a_missing_storage_class_is_reported_and_can_be_created_later(orders: EtcdCluster, kube: Kube) -> None:
+    """A new cluster must not fail permanently because something that it needs is created a little later."""
     later = f"later-{orders.namespace}"
     orders.apply(replicas=1, storage={"storageClassName": later, "whenDeleted": "Delete"})
     orders.becomes_blocked("VolumeUnavailable", later)

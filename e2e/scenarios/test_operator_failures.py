@@ -13,7 +13,10 @@ from e2e.support.waiting import eventually, throughout
 def test_a_cluster_is_created_even_if_the_operator_is_killed_at_any_moment(
     orders: EtcdCluster, operator: Operator, writes: int
 ) -> None:
-    """The active operator is killed after `writes` of the about 40 writes that it takes to create a cluster."""
+    """The active operator is killed after `writes` of the about 40 writes that it takes to create a cluster.
+
+    After a crash between two Secrets, the first one must not count as proof that the second exists.
+    """
     operator.becomes_idle()
     leader = operator.leader()
     before = operator.writes(leader)

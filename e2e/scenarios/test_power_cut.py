@@ -17,6 +17,10 @@ from e2e.support.writer import Writer
 def test_no_acknowledged_write_is_lost_if_all_nodes_lose_power(
     orders: EtcdCluster, cluster: Cluster, operator: Operator, *, operator_runs: bool
 ) -> None:
+    """All members look dead for a while, and after a reboot a Pod may briefly be reported as completed.
+
+    Neither is a reason to delete a member or to give up on it.
+    """
     orders.apply().becomes_healthy()
     recorded_id, pods = int(orders.status()["clusterID"], 16), {pod["metadata"]["uid"] for pod in orders.pods()}
     with ExitStack() as stack:

@@ -103,6 +103,7 @@ def recovers_with_the_same_members(orders: EtcdCluster, *, before: dict[str, int
 
 
 def test_a_deleted_pod_is_recreated_with_the_same_member_and_claim(orders: EtcdCluster, kube: Kube) -> None:
+    """If a restart removed the member from etcd, it would come back with an ID that doesn't exist."""
     before = identities(orders)
     claims = {claim["metadata"]["uid"] for claim in orders.claims()}
     with orders.etcd() as etcd:
@@ -127,6 +128,7 @@ def test_all_pods_deleted_at_once_are_recreated_and_no_member_is_replaced(orders
 
 
 def test_a_member_whose_pod_and_claim_are_deleted_is_replaced(orders: EtcdCluster, kube: Kube) -> None:
+    """A member can't return without its claim, so the cluster would stay degraded indefinitely."""
     before = identities(orders)
     with orders.etcd() as etcd:
         victim = etcd.leader()
@@ -145,6 +147,7 @@ def test_a_member_whose_volume_was_emptied_is_replaced(orders: EtcdCluster, clus
 
 
 def test_a_member_whose_log_was_truncated_is_replaced(orders: EtcdCluster, cluster: Cluster, kube: Kube) -> None:
+    """Restarts don't repair damaged data, so the member would crash indefinitely."""
     before, victim = identities(orders), a_follower(orders)
     with writing(orders, prefix="cut") as written:
         eventually(lambda: _has(orders, victim, written.acknowledged[40]))
@@ -156,6 +159,7 @@ def test_a_member_whose_log_was_truncated_is_replaced(orders: EtcdCluster, clust
 def test_a_member_whose_volume_has_another_members_data_is_replaced(
     orders: EtcdCluster, cluster: Cluster, kube: Kube
 ) -> None:
+    """A member can never start on a volume that already has other data."""
     before, victim = identities(orders), a_follower(orders)
     other = next(member for member in orders.members() if member != victim)
     mine, theirs = (Volume.of(cluster, kube, orders.claim(member)) for member in (victim, other))
@@ -185,6 +189,10 @@ def test_a_member_on_a_cordoned_node_is_not_replaced(orders: EtcdCluster, kube: 
 def test_a_member_on_a_lost_node_is_replaced_and_does_not_rejoin_when_the_node_returns(
     orders: EtcdCluster, cluster: Cluster, kube: Kube, operator: Operator
 ) -> None:
+    """The Pod on a dead node keeps its last status.
+
+    An operator that trusted it would report a healthy member, perhaps as the leader, and never replace it.
+    """
     before = identities(orders)
     victim, node = next(
         (pod["metadata"]["name"], pod["spec"]["nodeName"])
@@ -212,6 +220,7 @@ def test_a_member_on_a_lost_node_is_replaced_and_does_not_rejoin_when_the_node_r
 def test_a_cluster_without_its_initial_members_survives_a_power_failure_of_all_nodes(
     orders: EtcdCluster, cluster: Cluster, kube: Kube, first: tuple[str, ...]
 ) -> None:
+    """The first members must be replaceable like any other. A test with a random victim could miss that."""
     with writing(orders, prefix="generations"):
         for victim in set(first) & set(orders.members()):
             before = identities(orders)
@@ -237,6 +246,7 @@ def test_a_cluster_without_its_initial_members_survives_a_power_failure_of_all_n
 def test_the_loss_of_a_majority_is_reported_and_an_outdated_survivor_accepts_no_writes(
     kube: Kube, cluster: Cluster, operator: Operator, namespace: str, *, operator_killed: bool
 ) -> None:
+    """Two empty members with their old IDs could elect a leader that lacks acknowledged writes."""
     orders = EtcdCluster(kube, namespace).apply(recovery=RECOVERY).becomes_healthy()
     survivor = a_follower(orders)
     lost = [member for member in orders.members() if member != survivor]

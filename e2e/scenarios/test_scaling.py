@@ -41,6 +41,7 @@ def claims(orders: EtcdCluster) -> set[str]:
 
 
 def test_scaling_from_3_to_5_and_back_retains_or_deletes_claims_as_specified(orders: EtcdCluster) -> None:
+    """A new member that got the claim of a removed one would never start."""
     first = set(orders.members())
     orders.change(storage={"whenScaled": "Retain"})
     with writing(orders):
@@ -69,6 +70,7 @@ def test_scaling_from_3_to_5_and_back_retains_or_deletes_claims_as_specified(ord
 
 
 def test_scaling_from_3_to_1_and_back(orders: EtcdCluster) -> None:
+    """The way leads through two voters, where the quorum needs both: those that remain must keep serving."""
     with writing(orders):
         (last,) = resize(orders, 1)
         has_exactly(orders, 1)
@@ -79,6 +81,7 @@ def test_scaling_from_3_to_1_and_back(orders: EtcdCluster) -> None:
 
 @pytest.mark.parametrize("moment", ["a member is provisioned", "a member is a learner", "a member has become a voter"])
 def test_scaling_up_can_be_reverted_at_any_stage(orders: EtcdCluster, moment: str) -> None:
+    """Changing `replicas` and changing it back at once must not leave extra members or claims."""
     before = set(orders.members())
     with writing(orders), Watch(orders.kube, orders.namespace, [Kind.CLUSTER]) as watch:
         reached: dict[str, Callable[[], None]] = {

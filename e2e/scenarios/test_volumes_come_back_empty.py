@@ -92,6 +92,7 @@ class Loss:
 def test_members_with_emptied_volumes_stay_down_and_the_status_says_why(
     orders: EtcdCluster, cluster: Cluster, kube: Kube, lost: int, ways: tuple[RestartMethod, ...]
 ) -> None:
+    """A cluster that lost all its data must neither report `Available` nor start again on empty volumes."""
     orders.apply().becomes_healthy()
     cluster_id = orders.status()["clusterID"]
     with orders.etcd() as etcd:

@@ -57,6 +57,7 @@ async def test_members_bootstrap_one_cluster_and_keep_their_data_when_restarted(
 
 
 async def test_all_members_can_restart_at_the_same_time(cluster: Cluster, client: GrpcEtcdClient) -> None:
+    """After a loss of quorum, the check for joining and lost members must not hold back members with data."""
     members = cluster.bootstrap()
     await write(client, cluster.endpoint(members[0]))
     for member in members:

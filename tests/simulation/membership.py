@@ -43,6 +43,7 @@ def _scaled(*sizes: int, change: Json | None = None, suffix: str = "") -> Scenar
 
 
 SCALED = (
+    # An operator that crashes after it has added a member to etcd must still bring that member up.
     _scaled(3, 5),
     _scaled(5, 3),
     _scaled(1, 3),

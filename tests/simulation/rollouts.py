@@ -162,6 +162,7 @@ ALL = (
         events.show_to_operator(when=triggers.settled),
         disturbed_after=2,
     ),
+    # An operator that crashes after it has deleted a Pod, but before it has recorded that, must continue.
     _rolled("a setting changes", _FIRST),
     _rolled(
         "a setting changes in a cluster with one member", snapshots(5000, when=triggers.receives_traffic(1)), size=1

@@ -87,6 +87,7 @@ def test_every_hour_gets_one_backup_with_few_api_writes(loop: asyncio.AbstractEv
 
 
 def test_no_backup_is_missed_when_a_write_fails_or_a_read_is_stale(loop: asyncio.AbstractEventLoop) -> None:
+    """A schedule that is kept in the operator's memory would be lost when it restarts."""
     world, moments, proven = World.new(loop), list[World](), set[str]()
     runs = 0
     for number in range(45):  # until the second backup is complete

@@ -122,6 +122,7 @@ _NODE_OFF = events.on_node_of(0, "is off", Nodes.power_off, when=_READY)
 _OTHER_CLASS = storage_changed(storageClassName=FAST, resize="Replace", when=_READY)
 
 GROWN = (
+    # Expanding takes several steps, and an operator that crashes between two of them must continue.
     _changed("volumes grow", _larger(when=_READY), end=outcomes.replaced(0), first=_GROWING),
     _changed(
         "the volume grows in a cluster with one member",

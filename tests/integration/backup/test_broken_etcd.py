@@ -98,6 +98,7 @@ def changed(blobs: Blobs) -> Blobs:
 def test_a_damaged_snapshot_is_never_published(
     change: Callable[[Blobs], Blobs], message: str, blobs: Blobs, store: Store
 ) -> None:
+    """A truncated snapshot that counted as a good backup would only be noticed during a restore."""
     with broken(lambda: iter(change(blobs))) as access, pytest.raises(EtcdError, match=message):
         save(store, access, REQUEST, ignore)
     assert store.list().objects == ()

@@ -156,6 +156,7 @@ async def test_the_reason_why_etcd_rejects_the_operator_is_known_even_if_a_membe
 
 
 async def test_the_member_list_is_unknown_if_no_member_responds() -> None:
+    """If a failed request counted as an empty member list, the operator would delete the claims of members."""
     found = await read(answering(), an_observation(Stage.STABLE))
     assert isinstance(found.members, Unknown)
 

@@ -184,6 +184,7 @@ async def test_a_claim_belongs_to_the_cluster_by_its_label_with_or_without_an_ow
 
 
 async def test_a_claim_of_an_earlier_cluster_is_never_adopted(kube: FakeKube) -> None:
+    """Names are reused: the deletion of an earlier cluster, seen late, must not cost a new one its claims."""
     kube.put(Kind.CLAIM, claim(uid="an-earlier-uid"))
     observed = await read(kube)
     assert observed.claims == {}

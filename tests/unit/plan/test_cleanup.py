@@ -95,6 +95,7 @@ def test_a_retained_claim_is_not_deleted() -> None:
 
 @pytest.mark.parametrize("kind", [Kind.POD, Kind.CLAIM, Kind.SERVICE, Kind.SECRET])
 def test_nothing_is_deleted_twice(kind: Kind) -> None:
+    """A terminating claim stays in the list, and would otherwise be deleted again in each reconcile."""
     observed = REMOVED if kind is Kind.POD else STOPPED
     things: dict[Kind, Pod | Claim | Service | Secret] = {
         Kind.POD: observed.pods[D] if D in observed.pods else a_pod(D),
@@ -115,6 +116,7 @@ def test_nothing_is_deleted_while_etcd_is_unreachable(observed: Observation) -> 
 
 @pytest.mark.parametrize("observed", [REMOVED, STOPPED], ids=["with its Pod", "without its Pod"])
 def test_objects_of_a_member_that_etcd_lists_are_not_deleted(observed: Observation) -> None:
+    """After scaling down and up again, stale objects could make a running Pod and its claim look like leftovers."""
     assert only_waits(with_learner(observed, D, started=False))
 
 
@@ -133,6 +135,7 @@ def test_a_force_deleted_pod_is_not_deleted_again() -> None:
 @pytest.mark.parametrize("exists", [True, False])
 @pytest.mark.parametrize("ending", [True, False])
 def test_a_removed_members_pod_on_a_lost_node_is_force_deleted(*, exists: bool, ending: bool) -> None:
+    """No kubelet confirms the deletion, so the objects of the removed member would stay indefinitely."""
     node = a_node("node-9", exists=exists, ready=False)
     plan = cleanup_plan(having(REMOVED, node, a_pod(D, node="node-9", deleting=ending)))
     assert [(step.name, step.grace) for step in plan.steps if isinstance(step, Delete)] == [(D, 0)]

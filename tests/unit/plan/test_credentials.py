@@ -147,6 +147,7 @@ def test_certificates_are_renewed_well_before_they_expire() -> None:
 
 
 def test_only_the_damaged_certificate_is_reissued() -> None:
+    """A member can't recover from an expired or damaged certificate without a new one."""
     observed = an_observation(Stage.STABLE)
     damaged = with_data(observed.secrets[MEMBERS[1]], {"server.crt": b"garbage"})
     plan = decide(having(observed, damaged))
@@ -195,6 +196,7 @@ JOINING = with_joining(an_observation(Stage.STABLE), MEMBERS[3], ready=False)
 
 
 def test_a_joining_members_secret_lists_etcds_members_and_itself() -> None:
+    """The list comes from etcd. A marker such as an annotation would be lost when its object is recreated."""
     observed = with_record(an_observation(Stage.STABLE), joining=MEMBERS[3:5])
     plan = write_secrets(cluster_state(observed))
     assert plan is not None

@@ -416,6 +416,7 @@ CRASHING = a_pod(D, problem=Problem(Cause.CRASHING, "OOMKilled"))
 
 
 def test_a_crashing_learner_is_dropped_only_if_a_lost_member_must_be_replaced() -> None:
+    """There is only one learner at a time, so one that can't be promoted would block every replacement."""
     observed = having(with_learner(with_joining(STABLE, D, E), D), CRASHING)
     assert select_members(cluster_state(with_spec(observed, replicas=5))) is None
     record = record_after_selection(with_spec(losing(observed, C), replicas=5))

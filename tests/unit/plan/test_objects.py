@@ -85,6 +85,7 @@ def test_the_budget_keeps_a_quorum(size: int, kept: int) -> None:
 @pytest.mark.parametrize("stage", [Stage.OBJECTS_CREATED, Stage.STABLE])
 @pytest.mark.parametrize("wrong", [0, 1, 3])
 def test_a_changed_min_available_of_the_budget_is_corrected(stage: Stage, wrong: int) -> None:
+    """The budget is patched: deleting and recreating it would leave the members unprotected in between."""
     patches = [
         step
         for step in decide(having(an_observation(stage), a_budget(wrong))).steps
@@ -194,6 +195,7 @@ def test_a_deleted_claim_is_recreated_before_bootstrap(stage: Stage) -> None:
 @pytest.mark.parametrize("stage", [Stage.BOOTSTRAPPED, Stage.BOOTSTRAP_DISABLED, Stage.STABLE])
 @pytest.mark.parametrize("answered", [True, False])
 def test_a_started_members_claim_is_never_recreated_after_bootstrap(stage: Stage, *, answered: bool) -> None:
+    """A member that came back with a new, empty claim could bootstrap a cluster of its own."""
     observed = without(an_observation(stage), Kind.CLAIM)
     plan = decide(observed if answered else not_responding(observed))
     assert not any("PersistentVolumeClaim" in word for word in steps_of(plan))
@@ -266,6 +268,7 @@ LEARNER = with_learner(JOINING, MEMBERS[3])
 
 
 def test_the_budget_is_raised_before_a_learner_votes() -> None:
+    """A budget with `maxUnavailable` would allow too many evictions while members are added and removed."""
     assert budget_of(LEARNER) == 3
     assert budget_of(having(LEARNER, a_budget(3))) is None
 

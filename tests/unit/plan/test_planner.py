@@ -81,6 +81,7 @@ def test_every_step_has_a_reason(stage: Stage) -> None:
 def test_after_bootstrap_no_pod_is_created_that_could_bootstrap_another_cluster(
     stage: Stage, *, answered: bool
 ) -> None:
+    """On an empty volume, `--initial-cluster-state=new` would bootstrap a second cluster with the same IDs."""
     observed = without(an_observation(stage), Kind.POD)
     for step in decide(observed if answered else not_responding(observed)).steps:
         if isinstance(step, Create) and step.kind is Kind.POD:

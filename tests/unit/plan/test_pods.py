@@ -111,6 +111,7 @@ def test_no_pod_is_created_while_the_previous_one_is_terminating(stage: Stage, o
 def test_after_bootstrap_a_recreated_pod_never_starts_with_an_empty_data_directory(
     stage: Stage, *, answered: bool
 ) -> None:
+    """After a loss of quorum, one Pod that may still bootstrap is enough to start a second cluster."""
     observed = without(an_observation(stage), Kind.POD, ONE)
     plan = decide(observed if answered else not_responding(observed))
     assert state_of(created_body(plan, "Pod", ONE)) == "never"

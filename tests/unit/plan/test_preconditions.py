@@ -31,6 +31,7 @@ from tests.unit.plan.decide import block_reasons, decide, steps_of
 
 @pytest.mark.parametrize("stage", list(Stage))
 def test_nothing_is_done_to_a_cluster_that_is_being_deleted(stage: Stage) -> None:
+    """A stale read may show the deletion of an earlier cluster after a new one has taken its name."""
     observed = an_observation(stage)
     observed = replace(observed, cluster=replace(observed.cluster, meta=deleting(observed.cluster.meta)))
     plan = decide(without(observed, Kind.POD))

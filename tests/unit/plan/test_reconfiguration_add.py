@@ -132,6 +132,7 @@ def test_a_single_member_is_enough_to_add_the_second() -> None:
 
 @pytest.mark.parametrize("others", [(), (A, B), (A, B, C, E)], ids=["none", "one too few", "one too many"])
 def test_no_member_is_added_before_its_secret_lists_the_other_members(others: tuple[str, ...]) -> None:
+    """A joining member never starts if its member list differs from etcd's."""
     observed = with_joining(STABLE, D)
     value = initial_cluster(IDENTITY, (*others, D), a_spec().tls)
     secret = with_data(observed.secrets[D], {"initial-cluster": value.encode()})

@@ -87,11 +87,13 @@ def test_a_member_is_not_removed_while_its_pod_is_stopping() -> None:
 
 
 def test_a_member_is_removed_from_etcd_once_it_has_stopped() -> None:
+    """The operator may never see the Pod while it terminates, and must finish the removal anyway."""
     plan = next_change(leaving(without(not_responding(FIVE, E), Kind.POD, E), E))
     assert plan.steps == (Remove(E, a_member(E).id, f"removing {E}: {TOO_MANY}"),)
 
 
 def test_the_leader_transfers_leadership_before_it_is_stopped() -> None:
+    """Removing the leader without a transfer stops all writes until an election has finished."""
     observed = reporting(led_by(leaving(FIVE, E), E), B, raft_applied_index=10)
     plan = next_change(observed)
     assert plan.steps == (MoveLeader(B, a_member(B).id, f"{E} is being removed: {B} takes over leadership from {E}"),)
@@ -137,6 +139,7 @@ def test_a_healthy_member_without_a_pod_is_removed_at_once() -> None:
 
 
 def test_an_unhealthy_member_is_removed_at_once() -> None:
+    """If a removal required all members to be healthy, an unhealthy member could never be removed."""
     assert steps_of(next_change(leaving(not_responding(FIVE, E), E))) == {f"remove {E}"}
 
 
@@ -151,6 +154,7 @@ def test_an_unhealthy_member_is_removed_at_once() -> None:
     ids=["two others of five down", "it and two others of five", "another of three down", "it and another of three"],
 )
 def test_no_member_is_stopped_or_removed_unless_a_quorum_remains_without_it(observed: Observation) -> None:
+    """Without a quorum, scaling down would delete Pods while etcd keeps their members."""
     assert reconfigure(cluster_state(observed)) is None
 
 

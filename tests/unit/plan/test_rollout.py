@@ -268,6 +268,7 @@ def down(observed: Observation, *members: str) -> Observation:
 
 
 def test_a_member_that_does_not_serve_restarts_first_and_without_waiting() -> None:
+    """A bad change could never be reverted if the operator waited for the Pod that the change has broken."""
     assert steps_of(restart_plan(down(CHANGED, B))) == {f"delete Pod {B}"}
     assert steps_of(restart_plan(down(as_specified(CHANGED, A), B))) == {f"delete Pod {B}"}
 

@@ -48,6 +48,7 @@ def test_a_changed_setting_has_its_name_in_the_spec(name: str) -> None:
 
 
 def test_every_pod_setting_is_compared() -> None:
+    """A change of a setting that isn't compared would never reach the running Pods."""
     assert set(json.loads(applied_settings(SPEC))) == set(CHANGES)
 
 

@@ -171,6 +171,7 @@ SAVE_ERRORS = [Unreachable("no answer"), ServerFailed("busy", code=429), Refused
 
 @pytest.mark.parametrize("error", [*SAVE_ERRORS, Conflict("changed")])
 async def test_no_step_relies_on_a_record_that_was_not_saved(stand: Harness, error: KubeError) -> None:
+    """Acting on a stale read would delete objects that were just created, and restart Pods."""
     await stand.reconcile(1)
     stand.kube.calls.clear()
     stand.kube.faults["patch status", "EtcdCluster", None] = error

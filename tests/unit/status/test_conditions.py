@@ -215,6 +215,7 @@ IDS = [f"{name}: {kind}" for name, (_, row) in TABLE.items() for kind in row]
 
 @pytest.mark.parametrize(("observed", "kind", "status", "reason"), ROWS, ids=IDS)
 def test_the_condition_when(observed: Observation, kind: str, status: str, reason: str) -> None:
+    """Alerts rely on the conditions, so they must show a loss of quorum or of all members."""
     assert condition(status_of(observed), kind) == (status, reason)
 
 

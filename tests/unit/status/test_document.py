@@ -92,6 +92,7 @@ def test_a_member_that_does_not_respond_has_a_message_that_says_why() -> None:
 
 
 def test_a_member_without_a_pod_is_missing() -> None:
+    """The status must not keep showing a member as healthy after its Pod was deleted."""
     observed = without(not_responding(STABLE, MEMBERS[2]), Kind.POD, MEMBERS[2])
     views = {name: view for name, view in observed.etcd.views.items() if name != MEMBERS[2]}
     last = status_of(replace(observed, etcd=replace(observed.etcd, views=views)))["members"][2]
