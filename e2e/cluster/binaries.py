@@ -1,35 +1,35 @@
-"""Builds programs on demand, for tests that run etcd, an API server or another one as a process."""
+"""Provides programs on demand, for tests that run etcd, an API server or another one as a process."""
 
 from pathlib import Path
 
-from e2e.cluster import builds, images
+from e2e.cluster import builds, images, prebuilt
 
-_KUBERNETES = builds.KUBERNETES.links
+_KUBERNETES = tuple(program for programs in prebuilt.KUBERNETES_PACKAGES.values() for program in programs)
 _ETCD = ("etcd", "etcdctl", "etcdutl")
 _OTHERS = {
-    "helm": builds.HELM,
-    "coredns": builds.COREDNS,
-    "local-path-provisioner": builds.LOCAL_PATH,
-    "versitygw": builds.VERSITYGW,
+    "actionlint": prebuilt.ACTIONLINT.install,
+    "coredns": prebuilt.COREDNS.install,
+    "helm": prebuilt.HELM.install,
+    "local-path-provisioner": builds.LOCAL_PATH.build,
+    "versitygw": builds.VERSITYGW.build,
 }
 
 
 def ensure(program: str, *, version: str | None = None) -> Path:
-    """Return the path of an executable `program`. Build it first if the cache doesn't have it.
+    """Return the path of an executable `program`. Download or build it first if the cache doesn't have it.
 
     `program` is kube-apiserver, kube-controller-manager, kube-scheduler, kube-proxy, kubelet, kubectl, etcd, etcdctl,
-    etcdutl, helm, coredns, local-path-provisioner or versitygw. `version` is only for the three of etcd: a minor
-    version (`3.6`, the default) or a release (`3.6.16`). Run the file by the returned path, because Kubernetes'
-    programs depend on their file name.
+    etcdutl, actionlint, coredns, helm, local-path-provisioner or versitygw. `version` is only for the three of etcd: a
+    minor version (`3.6`, the default) or a release (`3.6.16`). $KUBERNETES selects the version of Kubernetes.
 
-    Raises ValueError for an unknown program or version, and LocalClusterError if a build fails.
+    Raises ValueError for an unknown program or version, and LocalClusterError if a download or build fails.
     """
     if program in _ETCD:
         return images.etcd_programs(version or "3.6") / program
     if version is not None:
         raise ValueError(f"{program} has one version only; leave `version` out")
     if program in _KUBERNETES:
-        return builds.KUBERNETES.build() / program
+        return prebuilt.kubernetes().install() / program
     if program in _OTHERS:
-        return _OTHERS[program].build() / program
+        return _OTHERS[program]() / program
     raise ValueError(f"no program {program!r} here: use one of {', '.join([*_KUBERNETES, *_ETCD, *_OTHERS])}")

@@ -1,11 +1,11 @@
-"""Builds the cluster's programs from Go modules, because a Go module proxy can be reached nearly everywhere.
+"""Builds the programs that prebuilt.py lacks from Go modules, because a module proxy can be reached almost anywhere.
 
 Each folder in modules/ is a Go module. Its go.sum pins all source code.
 """
 
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
 from e2e.cluster import bases, cache, engine, progress, versions
@@ -47,8 +47,6 @@ class GoModule:
     version: str
     programs: Mapping[str, str]  # file name: Go package
     usual_seconds: int  # seconds with two cores, during a first start
-    links: tuple[str, ...] = ()  # more names of the first program, whose behavior depends on its name
-    variables: Mapping[str, str] = field(default_factory=dict)  # Go variables set by the linker
     flags: tuple[str, ...] = (*FLAGS, *FAST_BUILD)
 
     @property
@@ -72,51 +70,22 @@ class GoModule:
         return cache.get_or_build("programs", f"{self.folder}-{self.version}-{self._digest()}", copy_or_compile)
 
     def _digest(self) -> str:
-        recipe = repr((self.programs, self.links, self.variables, ENVIRONMENT, self.flags))
+        recipe = repr((self.programs, ENVIRONMENT, self.flags))
         return cache.digest(recipe, files=(MODULES / self.folder).iterdir())
 
     def _compile(self, into: Path) -> None:
         require("go")
         log = cache.log_file(f"build-{self.folder}-{self.version}")
         log.unlink(missing_ok=True)
-        flags = " ".join(["-s -w", *(f"-X {name}={value}" for name, value in self.variables.items())])
         build = ["go", "build", f"-p={len(os.sched_getaffinity(0))}", *self.flags]
         with progress.step(f"Building {self.title}", usually=self.usual_seconds):
             download = ["go", "list", "-deps", "-buildvcs=false", *self.programs.values()]
             run_logged(download, cwd=MODULES / self.folder, env=ENVIRONMENT | PARALLEL_DOWNLOADS, log=log)
             for program, package in self.programs.items():
                 run_logged(
-                    [*build, f"-ldflags={flags}", "-o", into / program, package],
+                    [*build, "-ldflags=-s -w", "-o", into / program, package],
                     cwd=MODULES / self.folder, env=ENVIRONMENT | FAST_COMPILER, log=log,
                 )  # fmt: skip
-        for link in self.links:
-            (into / link).symlink_to(next(iter(self.programs)))
-
-
-def _kubernetes() -> GoModule:
-    major, minor, _ = versions.KUBERNETES.split(".")
-    stamp = {"gitVersion": f"v{versions.KUBERNETES}", "gitMajor": major, "gitMinor": minor, "gitTreeState": "clean"}
-    return GoModule(
-        name="Kubernetes",
-        folder="kubernetes",
-        version=versions.KUBERNETES,
-        programs={"kubernetes": "."},
-        links=(
-            "kube-apiserver",
-            "kube-controller-manager",
-            "kube-scheduler",
-            "kube-proxy",
-            "kubelet",
-            "kubectl",
-            "folder-provisioner",
-        ),
-        variables={
-            f"{package}.{name}": value
-            for package in ("k8s.io/component-base/version", "k8s.io/client-go/pkg/version")
-            for name, value in stamp.items()
-        },
-        usual_seconds=400,
-    )
 
 
 def etcd(version: str) -> GoModule:
@@ -130,25 +99,20 @@ def etcd(version: str) -> GoModule:
     return GoModule(name="etcd", folder=folder, version=release, programs=programs, usual_seconds=40, flags=FLAGS)
 
 
-KUBERNETES = _kubernetes()
 PAUSE = GoModule(name="pause", folder="pause", version=versions.PAUSE, programs={"pause": "."}, usual_seconds=10)
-COREDNS = GoModule(
-    name="CoreDNS", folder="coredns", version=versions.COREDNS, programs={"coredns": "."}, usual_seconds=10
+FOLDERS = GoModule(
+    name="folder-provisioner",
+    folder="folders",
+    version=versions.FOLDERS,
+    programs={"folder-provisioner": "."},
+    usual_seconds=20,
 )
 LOCAL_PATH = GoModule(
     name="local-path-provisioner",
     folder="local-path-provisioner",
     version=versions.LOCAL_PATH,
     programs={"local-path-provisioner": "github.com/rancher/local-path-provisioner"},
-    usual_seconds=10,
-)
-HELM = GoModule(
-    name="Helm",
-    folder="helm",
-    version=versions.HELM,
-    programs={"helm": "helm.sh/helm/v3/cmd/helm"},
-    variables={"helm.sh/helm/v3/internal/version.version": f"v{versions.HELM}"},
-    usual_seconds=180,
+    usual_seconds=90,
 )
 VERSITYGW = GoModule(
     name="versitygw",

@@ -9,7 +9,7 @@ from functools import partial
 from importlib import metadata
 from pathlib import Path
 
-from e2e.cluster import archives, bases, builds, cache, engine, progress, versions
+from e2e.cluster import archives, bases, builds, cache, engine, prebuilt, progress, versions
 
 NODE_BASE = f"debian:{versions.NODE_DEBIAN}-slim"
 NODE_PACKAGES = (
@@ -57,7 +57,7 @@ def pause() -> Image:
 
 def coredns() -> Image:
     """Return the image of the DNS server."""
-    program = builds.COREDNS.build() / "coredns"
+    program = prebuilt.COREDNS.install() / "coredns"
     return Image(f"localhost/coredns:v{versions.COREDNS}", ("/coredns",), {"/coredns": program})
 
 

@@ -3,7 +3,7 @@
 import datetime as dt
 import shutil
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +18,9 @@ from e2e.cluster import (
     loading,
     nodes,
     operator_image,
+    prebuilt,
     progress,
+    versions,
 )
 from e2e.cluster.errors import LocalClusterError
 from e2e.cluster.node_files import files, kubeconfig
@@ -54,11 +56,14 @@ class LocalCluster:
 
         Builds what the cache doesn't have, starts a Docker engine if none is running, powers on nodes, undoes cuts, and
         removes what an interrupted start left behind. Does little if the cluster is running already.
+
+        Raises LocalClusterError if the cluster exists with another Kubernetes than $KUBERNETES selects.
         """
         prepare(etcd)
         with cache.lock(f"cluster-{self.settings.name}"):
             firewall.remove_leftover_networks(self.settings.node_network, used=nodes.bridges())
             if self._complete():
+                self._check_version()
                 self._compare_recipe()
             else:
                 self._clear()
@@ -178,6 +183,15 @@ class LocalCluster:
     def _complete(self) -> bool:
         return self.kubeconfig.exists() and set(nodes.containers(self.settings)) == set(self.nodes)
 
+    def _check_version(self) -> None:
+        file, wanted = self.settings.state / "kubernetes", versions.kubernetes()
+        found = file.read_text() if file.exists() else "of an unknown version"
+        if found != wanted:
+            raise LocalClusterError(
+                f"the local cluster runs Kubernetes {found}, but {wanted} is selected: "
+                "run `make clean` to delete the cluster, or set KUBERNETES to its version"
+            )
+
     def _compare_recipe(self) -> None:
         if (self.settings.state / "recipe").read_text() != _recipe():
             progress.note(
@@ -203,6 +217,7 @@ class LocalCluster:
             shutil.copy(nodes.START, folder / "start.sh")
         (state / "inbox").mkdir()
         (state / "recipe").write_text(_recipe())
+        (state / "kubernetes").write_text(versions.kubernetes())
         admin = ca.issue("admin", group="system:masters")
         write_secret(self.kubeconfig, kubeconfig(self.settings, ca.certificate, admin))
 
@@ -241,24 +256,24 @@ class LocalCluster:
 
 
 def _recipe() -> str:
-    return cache.digest(images.node(), str(builds.KUBERNETES.build()), files=RECIPE)
+    return cache.digest(images.node(), str(prebuilt.kubernetes().install()), str(builds.FOLDERS.build()), files=RECIPE)
 
 
 def prepare(etcd: Sequence[str]) -> None:
     """Start a Docker engine if none is running, and build all that the cluster, the operator and `etcd` need.
 
-    Kubernetes takes longest. Everything else is built in the meantime, so that no processor is idle during downloads.
+    The steps run in parallel, so that no processor is idle during downloads.
     """
-
-    def prepare_the_rest() -> None:
-        engine.ensure()
-        images.node()
-        operator_image.prepare()
-        # CoreDNS comes last: by then, most of its packages have been compiled for Kubernetes.
-        for image in (*map(images.etcd, etcd), *images.for_addons()):
-            image.archive  # noqa: B018 - the property writes the file
-
-    with ThreadPoolExecutor(2) as pool:
-        kubernetes, rest = pool.submit(builds.KUBERNETES.build), pool.submit(prepare_the_rest)
-        kubernetes.result()
-        rest.result()
+    kubernetes = prebuilt.kubernetes()
+    with ThreadPoolExecutor(8) as pool:
+        steps: list[Future[object]] = [
+            pool.submit(step) for step in (kubernetes.install, prebuilt.COREDNS.install, builds.FOLDERS.build)
+        ]
+        engine.ensure()  # before etcd, which is only compiled if the engine can't pull it
+        steps += [pool.submit(images.node), pool.submit(operator_image.prepare)]
+        for version in (nodes.CONTROL_PLANE_ETCD, *etcd):
+            images.etcd_programs(version)
+        for step in steps:
+            step.result()
+    for image in (*map(images.etcd, etcd), *images.for_addons()):
+        image.archive  # noqa: B018 - the property writes the file

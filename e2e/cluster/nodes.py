@@ -16,13 +16,14 @@ from docker.types import EndpointConfig, IPAMConfig, IPAMPool
 from testcontainers.core.container import DockerContainer
 from testcontainers.core.network import Network
 
-from e2e.cluster import builds, cache, engine, images
+from e2e.cluster import builds, cache, engine, images, prebuilt
 from e2e.cluster.errors import LocalClusterError
 from e2e.cluster.node_files import FILES
 from e2e.cluster.settings import Node, Settings
 
 LABEL = "etcd-operator.dev/local-cluster"
 START = Path(__file__).parent / "node" / "start.sh"
+CONTROL_PLANE_ETCD = "3.6"
 API_VERSION = "1.41"  # of the Docker engine: the oldest one that is supported
 # Like `--privileged`, but without CAP_SYS_RESOURCE: on machines that lack it, privileged containers don't start.
 PRIVILEGES: dict[str, Any] = {
@@ -37,7 +38,7 @@ PRIVILEGES: dict[str, Any] = {
 def create(settings: Settings, node: Node) -> None:
     """Create and start a node. Its network must exist. Its disk is a volume, which is kept when it is powered off."""
     volume = engine.client().volumes.create(node.name, labels={LABEL: settings.name})
-    programs = ["/opt/kubernetes", *(["/opt/etcd"] if node.control_plane else [])]
+    programs = ["/opt/kubernetes", "/opt/folders", *(["/opt/etcd"] if node.control_plane else [])]
     container = DockerContainer(images.node(), name=node.name).with_command(["/bin/bash", f"{FILES}/start.sh"])
     container.with_envs(
         APISERVER=str(settings.control_plane.address),
@@ -48,13 +49,14 @@ def create(settings: Settings, node: Node) -> None:
         GOMAXPROCS="1",
         PATH=":".join([*programs, "/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"]),
     )
-    container.with_volume_mapping(builds.KUBERNETES.build(), "/opt/kubernetes")
+    container.with_volume_mapping(prebuilt.kubernetes().install(), "/opt/kubernetes")
+    container.with_volume_mapping(builds.FOLDERS.build(), "/opt/folders")
     container.with_volume_mapping(settings.state / "nodes" / node.name, FILES)
     container.with_volume_mapping(settings.state / "inbox", "/inbox")
     container.with_volume_mapping(cache.folder("images"), "/images")
     container.with_volume_mapping(str(volume.name), "/var", "rw")
     if node.control_plane:
-        container.with_volume_mapping(images.etcd_programs("3.6"), "/opt/etcd")
+        container.with_volume_mapping(images.etcd_programs(CONTROL_PLANE_ETCD), "/opt/etcd")
     for scratch in ("/run", "/tmp"):  # noqa: S108 - mount points in the node
         container.tmpfs[scratch] = "exec"
     container.with_kwargs(

@@ -1,10 +1,15 @@
-"""Pins the versions of everything in the local cluster. The Go modules in modules/ require the same versions."""
+"""Pins the versions of everything in the local cluster. prebuilt.py and modules/ have the hashes for them."""
 
+import os
 from types import MappingProxyType
 from typing import Final
 
-KUBERNETES: Final = "1.35.4"
-"""The last minor version that supports containerd 1.6, which Debian 12 has."""
+from e2e.cluster.errors import LocalClusterError
+
+KUBERNETES: Final = MappingProxyType({"1.31": "1.31.4", "1.34": "1.34.3"})
+"""The releases that $KUBERNETES can select: the oldest supported one, and the default."""
+
+DEFAULT_KUBERNETES: Final = "1.34"
 
 ETCD: Final = MappingProxyType({"3.5": "3.5.35", "3.6": "3.6.16", "3.7": "3.7.3"})
 """The release of each minor version that the operator supports."""
@@ -15,16 +20,30 @@ MINOR_VERSIONS: Final = tuple(ETCD)
 PREVIOUS_ETCD: Final = MappingProxyType({"3.6": "3.6.15"})
 """An earlier release, for changes between releases of one minor version. It is built on first use."""
 
-COREDNS: Final = "1.12.2"
+ACTIONLINT: Final = "1.7.12"
+COREDNS: Final = "1.8.4"
 LOCAL_PATH: Final = "0.0.30"
-HELM: Final = "3.22.0"
+HELM: Final = "3.19.0"
 VERSITYGW: Final = "1.8.0"
+FOLDERS: Final = "1"
 PAUSE: Final = "1"
 BUSYBOX: Final = "1"
 
 NODE_DEBIAN: Final = "bookworm"
 OPERATOR_DEBIAN: Final = "trixie"
 OPERATOR_PYTHON: Final = "3.13"
+
+
+def kubernetes() -> str:
+    """Return the release that $KUBERNETES selects with a minor version (`1.31`) or a release (`1.31.4`).
+
+    Raises LocalClusterError with the known versions for any other.
+    """
+    wanted = os.environ.get("KUBERNETES") or DEFAULT_KUBERNETES
+    for minor, release in KUBERNETES.items():
+        if wanted in {minor, release}:
+            return release
+    raise LocalClusterError(f"KUBERNETES={wanted} is not available: use {' or '.join(KUBERNETES)}")
 
 
 def etcd_release(version: str) -> str:

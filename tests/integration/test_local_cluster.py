@@ -5,6 +5,7 @@ The tests start a second local cluster beside the developer's.
 
 from __future__ import annotations
 
+import re
 import subprocess
 from ipaddress import IPv4Network
 from typing import TYPE_CHECKING, Literal
@@ -185,6 +186,18 @@ def test_caching_dns_returns_outdated_answers(cluster: LocalCluster) -> None:
     until(lambda: "NXDOMAIN" not in asked(cluster, "late-2"), "the new name is found", seconds=5)
 
 
+@pytest.mark.parametrize("publish", [True, False])
+def test_a_headless_service_names_an_unready_pod_only_if_it_publishes_unready_addresses(cluster, publish):
+    name = "published" if publish else "hidden"
+    spec = {"clusterIP": "None", "selector": {"app": name}, "publishNotReadyAddresses": publish}
+    cluster.apply({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": spec})
+    # The unready Pod comes first: DNS that knows the ready one has seen both.
+    unready, serving = (run_behind(cluster, name, host) for host in ("unready", "serving"))
+    until(lambda: addresses(cluster, f"serving.{name}") == {serving}, "the ready Pod has a name", seconds=30)
+    assert addresses(cluster, f"unready.{name}") == ({unready} if publish else set())
+    assert addresses(cluster, name) == ({unready, serving} if publish else {serving})
+
+
 def test_a_loaded_image_keeps_its_name(cluster: LocalCluster) -> None:
     etcd = images.etcd("3.7")
     images.load_into_engine(etcd)
@@ -229,6 +242,24 @@ def run_pod(cluster: LocalCluster, name: str, script: str, *, zone: str) -> None
     }
     cluster.apply(claim, pod)
     cluster.kubectl("wait", f"pod/{name}", "--for=condition=Ready", "--timeout=60s", timeout=70)
+
+
+def run_behind(cluster, service, host):
+    """Start a Pod of a headless Service and return its address. The host `unready` never becomes ready."""
+    name, container = f"{service}-{host}", {"name": "main", "image": BUSYBOX, "command": ["sleep", "3600"]}
+    gates = [{"conditionType": "example.com/never"}] if host == "unready" else []
+    spec = {"hostname": host, "subdomain": service, "readinessGates": gates, "containers": [container]}
+    metadata = {"name": name, "labels": {"app": service}}
+    cluster.apply({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+    cluster.kubectl("wait", f"pod/{name}", "--for=condition=ContainersReady", "--timeout=60s", timeout=70)
+    return cluster.kubectl("get", "pod", name, "-ojsonpath={.status.podIP}")
+
+
+def addresses(cluster, name):
+    lookup = f"busybox nslookup -type=a {name}.default.svc.cluster.local {cluster.settings.dns} || true"
+    return set(
+        re.findall(r"^Address: ([\d.]+)$", cluster.exec_on_node(cluster.nodes[1], ["sh", "-c", lookup]), re.MULTILINE)
+    )
 
 
 def ready(cluster: LocalCluster, node: str) -> str:

@@ -55,20 +55,11 @@ def empty_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 REQUIRED = {
-    "kubernetes": ("k8s.io/kubernetes", versions.KUBERNETES),
-    "coredns": ("github.com/coredns/coredns", versions.COREDNS),
     "local-path-provisioner": ("github.com/rancher/local-path-provisioner", versions.LOCAL_PATH),
-    "helm": ("helm.sh/helm/v3", versions.HELM),
 } | {
     builds.etcd(release).folder: ("go.etcd.io/etcd/server/v3", release)
     for release in (*versions.ETCD.values(), *versions.PREVIOUS_ETCD.values())
 }
-
-CLIENT_MODULES = (
-    "github.com/davecgh/", "github.com/go-logr/", "golang.org/x/net", "golang.org/x/sys", "golang.org/x/text",
-    "golang.org/x/time", "google.golang.org/protobuf", "k8s.io/", "sigs.k8s.io/",
-)  # fmt: skip
-"""The modules of the Kubernetes client, which is the largest dependency of the addons."""
 
 
 @pytest.mark.parametrize("folder", REQUIRED)
@@ -76,21 +67,6 @@ def test_each_go_module_requires_the_pinned_version(folder: str) -> None:
     module, version = REQUIRED[folder]
     text = (builds.MODULES / folder / "go.mod").read_text()
     assert re.findall(rf"^(?:require)?\s*{module} v(\S+)", text, re.MULTILINE) == [version]
-
-
-@pytest.mark.parametrize("folder", ["coredns", "local-path-provisioner"])
-def test_addons_use_the_same_client_modules_as_kubernetes(folder: str) -> None:
-    kubernetes, addon = selected("kubernetes"), selected(folder)
-    shared = {module for module in kubernetes.keys() & addon.keys() if module.startswith(CLIENT_MODULES)}
-    assert "k8s.io/client-go" in shared
-    assert {module: addon[module] for module in shared} == {module: kubernetes[module] for module in shared}
-
-
-def selected(folder: str) -> dict[str, str]:
-    """Return the version of each module in the go.mod of `folder`. A `replace` line takes precedence."""
-    text = (builds.MODULES / folder / "go.mod").read_text()
-    required = re.findall(r"^\s*([\w./-]+) (v\S+)(?: // indirect)?$", text, re.MULTILINE)
-    return dict(required) | dict(re.findall(r"^\s*(\S+) => \1 (v\S+)$", text, re.MULTILINE))
 
 
 def test_an_etcd_version_can_be_a_minor_version_or_an_available_release() -> None:
