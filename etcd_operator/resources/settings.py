@@ -1,17 +1,18 @@
 """Detects whether a user has changed settings since a member's Pod was created.
 
 The settings are stored on the Pod, not a hash of the Pod itself. So members aren't restarted if a new version of the
-operator builds Pods differently or supports more settings.
+operator builds Pods differently, or supports more settings and the user hasn't set them.
 """
 
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, fields
+from dataclasses import asdict, fields, replace
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api import GROUP
+from etcd_operator.api.cluster import TLS, ClientTLS, EtcdSettings, Image, PeerTLS, PodSettings
 from etcd_operator.resources.tuning import AUTO, LARGEST_QUOTA, too_small_for_quota, volume
 
 if TYPE_CHECKING:
@@ -31,22 +32,40 @@ def applied_settings(spec: ClusterSpec) -> str:
 def changed_since(annotation: str, spec: ClusterSpec) -> tuple[str, ...]:
     """Return the settings, such as `resources` or `etcd.quota`, that differ between `spec` and the Pod's annotation.
 
-    Settings that the annotation lacks are ignored: they weren't supported when the Pod was created, so the user can't
-    have changed them. A quota that is too large for the volume doesn't count until the volume has been expanded. If the
-    annotation can't be read, it counts as the changed setting.
+    A setting that the annotation lacks wasn't supported when the Pod was created, so the Pod has its default. A quota
+    that is too large for the volume doesn't count until the volume has been expanded. If the annotation can't be read,
+    it counts as the changed setting.
     """
     now, then = _settings(spec), _read(annotation)
     if not then:
         return (APPLIED_SETTINGS,)
+    if now.keys() - then.keys():
+        then = _defaults(spec) | then
     if too_small_for_quota(spec):
         del now["etcd.quota"]
-    return tuple(name for name, value in then.items() if name in now and now[name] != value)
+    return tuple(name for name in sorted(now) if now[name] != then[name])
 
 
 def made_of(annotation: str) -> str | None:
     """Return the etcd version of the Pod with this annotation, or None if it is missing."""
     version = _read(annotation).get("version")
     return version if isinstance(version, str) else None
+
+
+def _defaults(spec: ClusterSpec) -> Json:
+    """Return the settings of a manifest that sets nothing but the version, the image's name and the volume.
+
+    They repeat the defaults of the CRD, and a test compares the two.
+    """
+    plain = replace(
+        spec,
+        image=Image(spec.image.repository, "IfNotPresent", ()),
+        resources={"requests": {"cpu": "250m", "memory": "512Mi"}},
+        pod=PodSettings({}, {}, {}, None, (), None, None),
+        etcd=EtcdSettings(AUTO, "Periodic", None, None, None, None, {}),
+        tls=TLS(ClientTLS.MUTUAL, PeerTLS.MUTUAL),
+    )
+    return _settings(plain)
 
 
 def _settings(spec: ClusterSpec) -> Json:

@@ -99,6 +99,13 @@ def test_settings_that_only_another_operator_version_knows_are_ignored() -> None
     assert changed_since(json.dumps({**written, "etcd.novelty": True}), SPEC) == ()
 
 
+@pytest.mark.parametrize("name", sorted(CHANGES.keys() - {"version", "image.repository"}))
+def test_a_setting_that_an_older_pod_lacks_counts_as_its_default(name):
+    older = json.dumps({key: value for key, value in json.loads(applied_settings(SPEC)).items() if key != name})
+    assert changed_since(older, SPEC) == ()
+    assert changed_since(older, a_spec(**CHANGES[name])) == (name,)
+
+
 @pytest.mark.parametrize("written", ["", "of oak", "[]", "3", "null"])
 def test_a_pod_with_invalid_applied_settings_counts_as_changed(written: str) -> None:
     assert changed_since(written, SPEC) == (APPLIED_SETTINGS,)
