@@ -8,6 +8,7 @@ filter has its own salt, so that a false positive disappears in a later one.
 from __future__ import annotations
 
 import base64
+import hashlib
 import secrets
 import zlib
 from typing import TYPE_CHECKING
@@ -16,23 +17,39 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 _BITS = 8192
+_SALT_LENGTH = 8
+
+_MARK = "2:"
+"""Precedes the salt. Sets without it come from the agent of release 0.1.0, which hashes with CRC-32.
+
+CRC-32 is linear: two names of equal length that collide do so with every salt.
+"""
 
 
 def encode(names: Iterable[str]) -> str:
     """Return the encoded set of these names."""
-    salt, bits = secrets.token_hex(4), bytearray(_BITS // 8)
+    salt, bits = secrets.token_hex(_SALT_LENGTH // 2), bytearray(_BITS // 8)
     for name in names:
-        byte, bit = _place(salt, name)
+        byte, bit = _place(_hash(f"{salt}{name}".encode()))
         bits[byte] |= bit
-    return salt + base64.b64encode(bits).decode()
+    return _MARK + salt + base64.b64encode(bits).decode()
 
 
 def may_have(encoded: str, name: str) -> bool:
-    """Return False only if `name` is certainly not in a set returned by `encode`."""
-    byte, bit = _place(encoded[:8], name)
-    return bool(base64.b64decode(encoded[8:])[byte] & bit)
+    """Return False only if `name` is certainly not in a set returned by `encode`. An unreadable set may have any."""
+    rest, hashed = encoded.removeprefix(_MARK), _hash if encoded.startswith(_MARK) else zlib.crc32
+    try:
+        bits = base64.b64decode(rest[_SALT_LENGTH:], validate=True)
+    except ValueError:
+        return True
+    byte, bit = _place(hashed(f"{rest[:_SALT_LENGTH]}{name}".encode()))
+    return len(bits) * 8 != _BITS or bool(bits[byte] & bit)
 
 
-def _place(salt: str, name: str) -> tuple[int, int]:
-    byte, bit = divmod(zlib.crc32(f"{salt}{name}".encode()) % _BITS, 8)
+def _hash(data: bytes) -> int:
+    return int.from_bytes(hashlib.sha256(data).digest()[:4])
+
+
+def _place(hashed: int) -> tuple[int, int]:
+    byte, bit = divmod(hashed % _BITS, 8)
     return byte, 1 << bit
