@@ -22,10 +22,6 @@ if TYPE_CHECKING:
 
     from etcd_backup.pipeline import Pipeline
 
-# Protobuf: the kind of a field whose size comes first, and the bit that says that a number goes on.
-_SIZED = 2
-_MORE = 128
-
 _CALL_TIMEOUT = 5.0
 _HEALTH_KEY = b"health"
 _WINDOW = 4 * 1024 * 1024
@@ -40,12 +36,7 @@ _OPTIONS = (
     ("SingleThreadedUnaryStream", 1),
 )
 
-# Fields of the messages that the operator's API file doesn't have (api/etcdserverpb/rpc.proto of etcd).
-_REMAINING_BYTES = 2
-_BLOB = 3
-_TOKEN = 2
-_COUNT = 4
-_COUNT_ALL = b"\x0a\x01\x00\x12\x01\x00\x48\x01"  # RangeRequest: from key 0 to the end, count_only
+_COUNT_ALL = rpc_pb2.RangeRequest(key=b"\0", range_end=b"\0", count_only=True)
 
 _REMEDIES = {
     etcd_errors.Refusal.PERMISSION_DENIED: ": a snapshot needs the user root, by certificate (CN=root) or --user",
@@ -105,19 +96,23 @@ def read_snapshot(access: Access, member: Member, pipeline: Pipeline) -> Iterato
     stops: an open snapshot keeps etcd from reusing free pages.
     """
     with _connected(access, member.endpoint) as connection:
-        read = connection.channel.unary_stream("/etcdserverpb.Maintenance/Snapshot", response_deserializer=_fields)
-        call = read(b"", metadata=connection.metadata)
+        read = connection.channel.unary_stream(
+            "/etcdserverpb.Maintenance/Snapshot",
+            request_serializer=rpc_pb2.SnapshotRequest.SerializeToString,
+            response_deserializer=rpc_pb2.SnapshotResponse.FromString,
+        )
+        call = read(rpc_pb2.SnapshotRequest(), metadata=connection.metadata)
         pipeline.on_stop(call.cancel)
         pieces: list[bytes] = []
         size = remaining = 0
         with _explained(connection, "Snapshot"):
             for message in call:
                 # A member that can't read its own database sends empty messages without end.
-                if not (piece := message.get(_BLOB)):
+                if not (piece := message.blob):
                     continue
                 pieces.append(piece)
                 size += len(piece)
-                remaining = message.get(_REMAINING_BYTES, 0)
+                remaining = message.remaining_bytes
                 if size >= BLOCK:
                     yield b"".join(pieces), remaining
                     pieces, size = [], 0
@@ -129,9 +124,7 @@ def count_keys(access: Access, endpoint: str, *, within: float) -> int:
     """Let a member read its whole database, and return how many keys it serves; raises EtcdError if it can't."""
     with _connected(access, endpoint) as connection:
         _ask(connection, "Maintenance/HashKV", rpc_pb2.HashKVRequest(), rpc_pb2.HashKVResponse, within=within)
-        count = connection.channel.unary_unary("/etcdserverpb.KV/Range", response_deserializer=_fields)
-        with _explained(connection, "Range"):
-            keys: int = count(_COUNT_ALL, timeout=within).get(_COUNT, 0)
+        keys: int = _ask(connection, "KV/Range", _COUNT_ALL, rpc_pb2.RangeResponse, within=within).count
     return keys
 
 
@@ -185,14 +178,9 @@ def _connected(access: Access, endpoint: str) -> Iterator[_Connection]:
 
 
 def _signed_in(connection: _Connection, user: str, password: str) -> _Connection:
-    call = connection.channel.unary_unary("/etcdserverpb.Auth/Authenticate", response_deserializer=_fields)
-    request = b"".join(
-        bytes([number << 3 | 2]) + _varint(len(text)) + text
-        for number, text in ((1, user.encode()), (2, password.encode()))
-    )
-    with _explained(connection, "Authenticate"):
-        token: bytes = call(request, timeout=_CALL_TIMEOUT)[_TOKEN]
-    return _Connection(connection.endpoint, connection.channel, (("token", token.decode()),))
+    request = rpc_pb2.AuthenticateRequest(name=user, password=password)
+    token = _ask(connection, "Auth/Authenticate", request, rpc_pb2.AuthenticateResponse).token
+    return _Connection(connection.endpoint, connection.channel, (("token", token),))
 
 
 def _ask(connection: _Connection, call: str, request: Any, reply: Any, *, within: float = _CALL_TIMEOUT) -> Any:
@@ -223,38 +211,3 @@ def _system_cas() -> bytes | None:
     """The CAs that this machine trusts; None if gRPC has to use its own list."""
     file = ssl.get_default_verify_paths().cafile
     return Path(file).read_bytes() if file else None
-
-
-def _fields(message: bytes) -> dict[int, Any]:
-    """The last value of each field of a protobuf message that has only numbers and fields with a size."""
-    fields: dict[int, Any] = {}
-    position = 0
-    while position < len(message):
-        tag, position = _read_varint(message, position)
-        number, position = _read_varint(message, position)
-        if tag & 7 == _SIZED:
-            fields[tag >> 3] = message[position : position + number]
-            position += number
-        else:
-            fields[tag >> 3] = number
-    return fields
-
-
-def _read_varint(message: bytes, position: int) -> tuple[int, int]:
-    value = shift = 0
-    while True:
-        byte = message[position]
-        position += 1
-        value |= (byte & ~_MORE) << shift
-        if byte < _MORE:
-            return value, position
-        shift += 7
-
-
-def _varint(number: int) -> bytes:
-    encoded = bytearray()
-    while number >= _MORE:
-        encoded.append(number % _MORE | _MORE)
-        number >>= 7
-    encoded.append(number)
-    return bytes(encoded)

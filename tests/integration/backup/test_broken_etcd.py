@@ -52,8 +52,7 @@ def broken(
 
     def snapshot(_request: bytes, _context: object) -> Iterator[bytes]:
         for blob in send():
-            size = len(blob)
-            yield b"\x1a" + bytes([size & 127 | 128, size >> 7 & 127 | 128, size >> 14]) + blob
+            yield rpc_pb2.SnapshotResponse(blob=blob).SerializeToString()
 
     answers = {
         "Maintenance": {
