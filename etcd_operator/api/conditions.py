@@ -173,6 +173,7 @@ class BlockReason(Word):
         "NodesForbidden",
         "The operator isn't allowed to read nodes, so it can't tell whether one is lost.",
     )
+    CONFLICTING_PLANS = "ConflictingPlans", "A bug: the operator has planned two changes that are only safe alone."
     REJECTED_BY_ETCD = "RejectedByEtcd", "etcd rejects a change."
     REJECTED_BY_KUBERNETES = "RejectedByKubernetes", "The API server or an admission policy rejects a change."
     API_SERVER = "APIServerError", "The API server or an admission webhook fails or is slow."

@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING
 from etcd_operator.act.execute import Executor
 from etcd_operator.act.membership import MembershipExecutor
 from etcd_operator.api.backup import RestoreTests
+from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.observe.backups import Backups
 from etcd_operator.observe.cluster import observe
 from etcd_operator.observe.nodes import Nodes
 from etcd_operator.observe.restore import download_progress
-from etcd_operator.plan.model import Create, Delete
+from etcd_operator.plan.check import ConflictingPlansError
+from etcd_operator.plan.model import Blocker, Create, Delete, Plan
 from etcd_operator.plan.planner import plan
 from etcd_operator.plan.unsaved import repair
 from etcd_operator.resources.kinds import Kind
@@ -30,7 +32,7 @@ if TYPE_CHECKING:
 
     from etcd_operator.etcd.client import EtcdClient
     from etcd_operator.observation import Backup, Observation
-    from etcd_operator.plan.model import Blocker, Step
+    from etcd_operator.plan.model import Step
     from etcd_operator.resources.pod import OperatorImage
     from etcd_operator.runtime.metrics import Metrics
 
@@ -82,7 +84,10 @@ class ClusterReconciler(Reconciler["Observation"]):
     def decide(self, observed: Observation, *, restricted: bool) -> Decision:
         """See `Reconciler.decide`. If `restricted`, only the steps of `plan.unsaved` are planned."""
         entropy = self.entropy()
-        decision = plan(observed, start_check=self.start_check, entropy=entropy)
+        try:
+            decision = plan(observed, start_check=self.start_check, entropy=entropy)
+        except ConflictingPlansError as error:
+            decision = _nothing(observed, error)
         self.memory.learn(observed)
         return Decision(
             meta=observed.cluster.meta,
@@ -126,6 +131,12 @@ class ClusterReconciler(Reconciler["Observation"]):
         if leader and self._leader and leader != self._leader:
             self.metrics.leader_changes.labels(*labels).inc()
         self._leader = leader or self._leader
+
+
+def _nothing(observed: Observation, error: ConflictingPlansError) -> Plan:
+    """Return a plan without steps. An exception would leave the last status in place, which may be green."""
+    blocker = Blocker("reconcile", BlockReason.CONFLICTING_PLANS, f"the operator has planned {error}")
+    return Plan(Action.BLOCKED, blocker.message, observed.cluster.record, blocked=(blocker,))
 
 
 def _measure_backups(metrics: Metrics, labels: tuple[str, str], observed: Observation) -> None:

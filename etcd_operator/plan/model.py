@@ -201,7 +201,7 @@ class Plan:
 
     `record` is saved to the status before any step runs, so the next reconcile can continue after a crash. Steps are
     independent: if one fails, the others still run. After `requeue_after` seconds the cluster is reconciled again, or
-    earlier if something changes.
+    earlier if something changes. `under_way` is whether a disruption that needs no more steps hasn't ended yet.
     """
 
     action: Action
@@ -210,6 +210,7 @@ class Plan:
     steps: tuple[Step, ...] = ()
     blocked: tuple[Blocker, ...] = ()
     requeue_after: float = REQUEUE_STABLE
+    under_way: bool = False
 
 
 def save(action: Action, message: str, record: MembershipRecord) -> Plan:

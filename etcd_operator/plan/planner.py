@@ -32,10 +32,10 @@ only at what was observed, and none relies on another one's step in the same pla
 | 19 | disarm_alarms | a leader |
 | 20 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
 | 21 | ensure_pods | the Service, Secret and claim of the member |
-| 22 | reconfigure | a quorum of healthy voters before and after the change, one change at a time |
-| 23 | prepare_downgrade | all members are healthy |
-| 24 | restart | all other members serve, and neither etcd's members nor its data format change |
-| 25 | back_up | nothing: Jobs take the backups |
+| 22 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
+| 23 | back_up | nothing: Jobs take the backups |
+
+check.py rejects a plan with a second disruption or a second change of the record.
 """
 
 from __future__ import annotations
@@ -45,6 +45,8 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.plan.blockers import blockers
+from etcd_operator.plan.check import checked
+from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
 from etcd_operator.plan.rules.backups import back_up
 from etcd_operator.plan.rules.certificates import write_secrets
@@ -54,7 +56,6 @@ from etcd_operator.plan.rules.lifecycle import initialize, record_cluster_id, st
 from etcd_operator.plan.rules.objects import add_to_service, apply_objects, expand_volumes, set_claim_owner
 from etcd_operator.plan.rules.pods import ensure_pods, request_volume_check, wait_for_members
 from etcd_operator.plan.rules.preconditions import check_preconditions
-from etcd_operator.plan.rules.reconfiguration import reconfigure
 from etcd_operator.plan.rules.restore import (
     complete_restore,
     disarm_alarms,
@@ -63,15 +64,13 @@ from etcd_operator.plan.rules.restore import (
     restore_first_member,
     select_backup,
 )
-from etcd_operator.plan.rules.rollout import restart_next
-from etcd_operator.plan.rules.upgrades import prepare_downgrade, set_version
+from etcd_operator.plan.rules.upgrades import set_version
 from etcd_operator.plan.state import ClusterState
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from etcd_operator.observation import Observation
-    from etcd_operator.record import MembershipRecord
     from etcd_operator.resources.pod import OperatorImage
 
 
@@ -82,12 +81,10 @@ def hibernate(state: ClusterState) -> Plan | None:
     return stop_all(state) or set_claim_owner(state) or stay_hibernated(state)
 
 
-def restart(state: ClusterState) -> Plan | None:
-    """Restart the next outdated member, unless etcd's members or the format of its data are changing."""
-    changes = reconfigure(state)
-    if (changes is not None and changes.steps) or prepare_downgrade(state) is not None:
-        return None
-    return restart_next(state)
+def disrupt(state: ClusterState) -> Plan | None:
+    """Return the disruption that happens now, and what those with a higher priority are waiting for."""
+    proposals = disruptions(state)
+    return checked(state, proposals) if proposals else None
 
 
 def enable_traffic(state: ClusterState) -> Plan | None:
@@ -96,9 +93,8 @@ def enable_traffic(state: ClusterState) -> Plan | None:
     A member that isn't ready yet gets traffic only in a reconcile that doesn't stop traffic to another one: kube-proxy
     would apply the second change a second later.
     """
-    restarts = restart(state)
-    clients_move = restarts is not None and any(isinstance(step, Patch) for step in restarts.steps)
-    return add_to_service(state, clients_move=clients_move)
+    steps = (step for proposal in disruptions(state) for step in proposal.steps)
+    return add_to_service(state, clients_move=any(isinstance(step, Patch) for step in steps))
 
 
 ALONE: tuple[Callable[[ClusterState], Plan | None], ...] = (
@@ -126,9 +122,7 @@ TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
     disarm_alarms,
     enable_traffic,
     ensure_pods,
-    reconfigure,
-    prepare_downgrade,
-    restart,
+    disrupt,
     back_up,
 )
 
@@ -137,7 +131,7 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     """Return what to do now for the cluster in `observed`.
 
     `start_check` is the image of the start check. New names are derived from `entropy`, at least 16 random bytes. No
-    step is planned from a read that failed.
+    step is planned from a read that failed. Raises ConflictingPlansError if rules contradict each other.
     """
     state = ClusterState(observed, start_check, entropy)
     for rule in ALONE:
@@ -145,24 +139,13 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
         if decision is not None:
             # What this plan solves is no longer reported.
             against = blockers(state.with_record(decision.record))
-            return replace(decision, blocked=decision.blocked + against)
+            return replace(checked(state, [decision]), blocked=decision.blocked + against)
     against = blockers(state)
     decisions = [decision for rule in TOGETHER if (decision := rule(state)) is not None]
     if decisions:
-        return replace(_joined(decisions, state.record), blocked=against)
+        return replace(checked(state, decisions), blocked=against)
     if against:
         return Plan(Action.BLOCKED, against[0].message, state.record, blocked=against, requeue_after=REQUEUE_STABLE)
     return wait_for_members(state) or Plan(
         Action.STABLE, "everything is as specified", state.record, requeue_after=REQUEUE_STABLE
-    )
-
-
-def _joined(decisions: list[Plan], recorded: MembershipRecord) -> Plan:
-    """Combine several plans under the action of the first. Only `clean_up` among them may change the record."""
-    return Plan(
-        decisions[0].action,
-        "; ".join(decision.message for decision in decisions),
-        next((decision.record for decision in decisions if decision.record != recorded), recorded),
-        tuple(step for decision in decisions for step in decision.steps),
-        requeue_after=min(decision.requeue_after for decision in decisions),
     )

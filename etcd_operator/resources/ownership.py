@@ -78,6 +78,11 @@ def traffic_stop(at: datetime) -> Json:
     return {"labels": {SERVING: None}, "annotations": {TRAFFIC_STOPPED_AT: f"{at.timestamp():.3f}"}}
 
 
+def stops_traffic(patch: Json) -> bool:
+    """Return whether this patch of a Pod removes it from the client Service."""
+    return patch.get("metadata", {}).get("labels", {}).get(SERVING, TRUE) is None
+
+
 def serving_selector(identity: Identity) -> dict[str, str]:
     """Return the selector of Pods that serve clients."""
     return {CLUSTER_UID: identity.uid, **serving_label()}

@@ -150,18 +150,8 @@ PLANNER = mutations(
     ),
     (
         "a decision is saved before any step runs",
-        "            return replace(decision, blocked=decision.blocked + against)\n",
+        "            return replace(checked(state, [decision]), blocked=decision.blocked + against)\n",
         "            break\n",
-    ),
-    (
-        "a change of the record is not lost among other plans",
-        "next((decision.record for decision in decisions if decision.record != recorded), recorded)",
-        "recorded",
-    ),
-    (
-        "the shortest requeue time counts",
-        "requeue_after=min(decision.requeue_after for decision in decisions)",
-        "requeue_after=max(decision.requeue_after for decision in decisions)",
     ),
 )
 

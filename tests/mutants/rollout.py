@@ -209,19 +209,6 @@ ROLLOUT = (
         ),
     ),
     *mutations(
-        "plan/planner.py",
-        (
-            "no member restarts while etcd's members change",
-            "if (changes is not None and changes.steps) or prepare_downgrade",
-            "if prepare_downgrade",
-        ),
-        (
-            "no member restarts while etcd converts its data",
-            "changes.steps) or prepare_downgrade(state) is not None:",
-            "changes.steps):",
-        ),
-    ),
-    *mutations(
         "plan/rules/rollout.py",
         (
             "a ready member that doesn't respond loses its traffic first",

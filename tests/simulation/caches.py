@@ -9,7 +9,9 @@ import pytest
 
 from etcd_operator.controllers import cluster
 from etcd_operator.observe import parse
+from etcd_operator.plan.check import ConflictingPlansError
 from etcd_operator.plan.planner import plan
+from tests.simulation.invariants import Violated
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -50,7 +52,10 @@ def _once_per_observation() -> Callable[..., Plan]:
 
     def planned(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -> Plan:
         if results.get(entropy, ())[:2] != (observed, start_check):
-            results[entropy] = observed, start_check, plan(observed, start_check=start_check, entropy=entropy)
+            try:
+                results[entropy] = observed, start_check, plan(observed, start_check=start_check, entropy=entropy)
+            except ConflictingPlansError as error:  # the operator would only report it
+                raise Violated(f"I3: the operator has planned {error}") from error
         return results[entropy][2]
 
     return planned

@@ -91,11 +91,15 @@ def next_restart(state: ClusterState, membership: Membership) -> NextRestart | N
         if name in membership.voters
         and (pod := state.observed.pods.get(name)) is not None
         and (names := state.changed_settings(pod))
+        # `ensure_pods` recreates such a Pod at once. In the queue, it would hold up the others.
         and not can_restart_now(state, pod)
+        # Kubernetes would delete the claim, and the data, as soon as the Pod has ended.
         and not claim_terminating(state, name)
+        # With a quota below the size of the database, this member would stop the writes of the whole cluster.
         and too_large_database(state, membership, name) is None
-        # On a lost node, deleting a Pod stops nothing.
+        # A restart doesn't bring back lost data, and the Pod may be the only evidence of the loss.
         and loss(state, name) is None
+        # On a lost node, deleting a Pod stops nothing.
         and (pod.meta.deleting or node_outage(state, name) is None)
     }
     if not changed:

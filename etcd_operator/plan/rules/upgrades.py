@@ -208,7 +208,8 @@ def _store_for(state: ClusterState, membership: Membership, asked: str) -> Plan 
     waiting = sorted(
         name for name, status in membership.statuses.items() if minor_version(status.storage_version) != minor
     )
-    return wait(state, _DOWN, f"waiting for {', '.join(waiting)} to convert their data for etcd {minor}", soon=True)
+    reason = f"waiting for {', '.join(waiting)} to convert their data for etcd {minor}"
+    return replace(wait(state, _DOWN, reason, soon=True), under_way=True)
 
 
 def _oldest(record: MembershipRecord, membership: Membership | None, asked: str) -> Version | None:

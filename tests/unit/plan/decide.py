@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.conditions import Action
+from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.model import (
     AddLearner,
     Create,
@@ -56,6 +58,11 @@ def next_change(observed: Observation) -> Plan:
     assert plan is not None
     assert plan.record == observed.cluster.record
     return plan
+
+
+def restart(state: ClusterState) -> Plan | None:
+    """Return the plan of the rolling restart; None if it has none, or if another disruption comes first."""
+    return next((each for each in disruptions(state) if each.action is Action.ROLLING_RESTART), None)
 
 
 def wait_message(plan: Plan) -> str:

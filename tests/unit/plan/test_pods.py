@@ -173,7 +173,7 @@ def test_before_bootstrap_outdated_pods_are_replaced() -> None:
 def test_after_bootstrap_an_outdated_pod_that_does_not_run_is_replaced() -> None:
     observed = with_spec(an_observation(Stage.STABLE), image={"repository": "example.com/other"})
     stuck = a_pod(ONE, running=False, problem=Problem(Cause.IMAGE, "not found"))
-    assert deletions(decide(having(observed, stuck))) == {f"delete Pod {ONE}"}
+    assert deletions(decide(having(not_responding(observed, ONE), stuck))) == {f"delete Pod {ONE}"}
 
 
 def test_members_are_added_to_the_service_only_after_their_bootstrap_is_disabled() -> None:

@@ -16,7 +16,7 @@ from etcd_operator.observation import Cause, Problem, Unknown
 from etcd_operator.plan.facts.restarts import INJECTED_READY_WITHIN, MAX_TIME_WITHOUT_TRAFFIC, can_restart_now
 from etcd_operator.plan.graceful_stop import LONG_TRAFFIC_STOP_DELAY
 from etcd_operator.plan.model import Blocker, Delete, MoveLeader, Patch
-from etcd_operator.plan.planner import enable_traffic, restart
+from etcd_operator.plan.planner import enable_traffic
 from etcd_operator.plan.state import REQUEUE_SOON
 from etcd_operator.record import Removal, RemovalCause
 from etcd_operator.resources.kinds import Kind
@@ -44,7 +44,7 @@ from tests.builders import (
     with_spec,
     without,
 )
-from tests.unit.plan.decide import cluster_state, decide, steps_of, wait_message
+from tests.unit.plan.decide import cluster_state, decide, restart, steps_of, wait_message
 
 if TYPE_CHECKING:
     from etcd_operator.observation import Observation, Pod

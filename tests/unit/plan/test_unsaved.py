@@ -87,7 +87,7 @@ def test_a_pod_is_recreated_although_the_spec_needs_a_new_record() -> None:
 def test_only_a_pod_that_has_ended_is_deleted() -> None:
     ended = replace(SEEN.pods[ONE], running=False, ready=False, finished=True)
     assert repairs(having(not_responding(SEEN, ONE), ended)) == {f"delete Pod {ONE}"}
-    changed = with_spec(SEEN, etcd={"snapshotCount": 5000})
+    changed = with_spec(not_responding(SEEN, ONE), etcd={"snapshotCount": 5000})
     starting = replace(SEEN.pods[ONE], running=False, ready=False, etcd_has_run=False)
     assert f"delete Pod {ONE}" in steps_of(decide(having(changed, starting)))
     assert repairs(having(changed, starting)) == set()

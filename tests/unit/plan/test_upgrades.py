@@ -10,7 +10,6 @@ import pytest
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.plan.model import Downgrade
-from etcd_operator.plan.planner import restart
 from etcd_operator.plan.rules.pods import ensure_pods
 from etcd_operator.plan.rules.upgrades import prepare_downgrade, set_version
 from etcd_operator.plan.state import REQUEUE_SOON
@@ -35,7 +34,7 @@ from tests.builders import (
     with_spec,
     without,
 )
-from tests.unit.plan.decide import cluster_state, created_body, decide
+from tests.unit.plan.decide import cluster_state, created_body, decide, restart
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -1,0 +1,46 @@
+"""Picks the one disruption that may happen now: a change of etcd itself, or a stop of a healthy member.
+
+Each rule in `DISRUPTIONS` proposes a plan, and knows nothing of the others. Each has checked that the cluster survives
+its own step, which says nothing about two at once. So the first proposal with a step wins, and later ones are dropped.
+
+| priority | rule | why it comes here |
+| --- | --- | --- |
+| 1 | reconfigure | a member that is lost or joining leaves the cluster with less failure tolerance until it is done |
+| 2 | prepare_downgrade | no member may start with the lower version before the data is converted |
+| 3 | restart_next | changed settings can wait |
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.plan.rules.reconfiguration import reconfigure
+from etcd_operator.plan.rules.rollout import restart_next
+from etcd_operator.plan.rules.upgrades import prepare_downgrade
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from etcd_operator.plan.model import Plan
+    from etcd_operator.plan.state import ClusterState
+
+DISRUPTIONS: tuple[Callable[[ClusterState], Plan | None], ...] = (
+    reconfigure,
+    prepare_downgrade,
+    restart_next,
+)
+
+
+def disruptions(state: ClusterState) -> list[Plan]:
+    """Return the proposals that only wait, followed by the winner if there is one.
+
+    A proposal without a step wins if its disruption is `under_way`. Otherwise a joining member that finds no node would
+    keep all others from restarting.
+    """
+    proposals: list[Plan] = []
+    for rule in DISRUPTIONS:
+        if (proposal := rule(state)) is not None:
+            proposals.append(proposal)
+            if proposal.steps or proposal.under_way:
+                break
+    return proposals
