@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
 REJECTED_CHANGES: list[tuple[dict[str, Any], str]] = [
     ({"tls": {"client": "Server"}}, "spec.tls: Invalid value: spec.tls can't be changed"),
+    ({"tls": {"client": "Off"}}, "spec.tls can't be changed: use the previous values"),
     ({"tls": {"peer": "Off"}}, "spec.tls: Invalid value: spec.tls can't be changed"),
 ]
 
@@ -111,6 +112,7 @@ def test_a_bootstrapped_cluster_accepts_supported_changes(clusters: Clusters, ch
     ("change", "sentence"),
     [
         *(({"replicas": number}, "keep their volumes: an even number adds no fault tolerance") for number in (2, 4, 8)),
+        ({"version": "3.8.0"}, "this operator runs etcd 3.5, 3.6 and 3.7"),
         ({"recovery": {"replaceAfter": "soon"}}, "use hours, minutes and seconds, such as 5m or 1h30m"),
         ({"storage": {"whenScaled": "Keep"}}, 'Unsupported value: "Keep"'),
     ],
