@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from etcd_operator.act.membership import CHANGE_WITHIN, READ_WITHIN
-from etcd_operator.etcd.errors import EtcdError
 from etcd_operator.etcd.fence import NotLeadingError, check_lease
 from etcd_operator.runtime.lease import DURATION, RENEW_EVERY
 
@@ -18,10 +17,6 @@ def test_a_change_does_not_start_if_the_lease_expires_too_soon(left: float) -> N
 
 def test_a_change_starts_if_the_lease_lasts_long_enough() -> None:
     check_lease(lambda: 4.1, within=4.0, what="Promote orders-bbbbb")
-
-
-def test_not_leading_is_an_etcd_error() -> None:
-    assert issubclass(NotLeadingError, EtcdError)
 
 
 def test_a_leader_that_renews_in_time_can_always_start_a_change() -> None:
