@@ -1,10 +1,12 @@
-"""Starts slow test files first, and replaces the shared fixtures of a file after one of its tests has failed."""
+"""Selects a version of etcd, starts slow files first, and replaces the shared fixtures of a file after a failure."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, cast
 
 import pytest
+
+from e2e.cluster.versions import MINOR_VERSIONS
 
 if TYPE_CHECKING:
     from collections.abc import Generator
@@ -18,6 +20,8 @@ SLOW_FILES = (
     "e2e/scenarios/test_restore.py",
     "e2e/scenarios/test_repair.py",
     "e2e/scenarios/test_backups.py",
+    "e2e/scenarios/test_upgrade.py",
+    "e2e/scenarios/test_journey.py",
     "e2e/scenarios/test_operator_failures.py",
     "e2e/scenarios/test_power_cut.py",
     "e2e/scenarios/test_apiserver_down.py",
@@ -28,8 +32,32 @@ SLOW_FILES = (
 """Files that take minutes, in the order in which they start. If one of them came last, the other workers would idle."""
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Move the slow files to the front. Workers keep this order with `--no-loadscope-reorder`."""
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add `--etcd`."""
+    parser.addoption("--etcd", choices=MINOR_VERSIONS, help="run tests for each version of etcd with this one only")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Register the marker `etcd`."""
+    config.addinivalue_line("markers", "etcd(minor): is left out if --etcd names another version")
+
+
+@pytest.fixture(scope="session")
+def etcd_versions(pytestconfig: pytest.Config) -> tuple[str, ...]:
+    """The minor versions of etcd that this run needs."""
+    return _etcd_versions(pytestconfig)
+
+
+def _etcd_versions(config: pytest.Config) -> tuple[str, ...]:
+    return (config.getoption("etcd"),) if config.getoption("etcd") else MINOR_VERSIONS
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Apply `--etcd`, and move the slow files to the front. Workers keep this order with `--no-loadscope-reorder`."""
+    others = set(MINOR_VERSIONS) - set(_etcd_versions(config))
+    left_out = [item for item in items if any(marker.args[0] in others for marker in item.iter_markers("etcd"))]
+    config.hook.pytest_deselected(items=left_out)
+    items[:] = [item for item in items if item not in left_out]
     places = {file: place for place, file in enumerate(SLOW_FILES)}
     items.sort(key=lambda item: places.get(item.nodeid.partition("::")[0], len(places)))
 

@@ -106,16 +106,16 @@ def once(tmp_path_factory: pytest.TempPathFactory, worker_id: str, kubernetes_nu
 
 
 @pytest.fixture(scope="session")
-def cluster(once: Once, kubernetes_number: int) -> Iterator[Cluster]:
+def cluster(once: Once, kubernetes_number: int, etcd_versions: tuple[str, ...]) -> Iterator[Cluster]:
     """The Kubernetes in $KUBECONFIG, or else a local one. It is running. An extra one is removed afterwards."""
     if kubernetes_number:
         extra = LocalCluster(Settings.from_environment().extra_cluster(kubernetes_number))
-        extra.start()
+        extra.start(etcd=etcd_versions)
         yield extra
         extra.stop()
     else:
         usual = current()
-        once("cluster", usual.start)
+        once("cluster", lambda: usual.start(etcd=etcd_versions))
         yield usual
 
 

@@ -14,6 +14,7 @@ from e2e.support.operator import Operator
 from e2e.support.waiting import eventually, throughout
 from etcd_operator.etcd.client import Status
 from etcd_operator.resources.names import CLIENT_PORT, PEER_PORT
+from tests.versions import each_etcd
 
 FOUR_LINES = """\
 apiVersion: etcd-operator.dev/v1alpha1
@@ -27,7 +28,7 @@ REFUSED = r"(?i)certificate|unknown.ca|reset|EOF"
 """The errors of a rejected handshake. They depend on the TLS version and on which side closes first."""
 
 
-@pytest.fixture(scope="module", params=["3.5.35", "3.7.3", VERSION])
+@pytest.fixture(scope="module", params=each_etcd(["3.5.35", "3.7.3", VERSION]))
 def version(request: pytest.FixtureRequest) -> str:
     """One release of each supported minor version."""
     found: str = request.param

@@ -44,11 +44,11 @@ _T = TypeVar("_T")
 testcontainers_config.ryuk_disabled = True
 
 
-def ensure_images() -> None:
-    """Start the Docker engine if necessary, and load the image of every version. Missing images are built."""
+def ensure_images(minor_versions: Iterable[str]) -> None:
+    """Start the Docker engine if necessary, and load the images of these versions. Missing images are built."""
     engine.ensure()
-    for version in VERSIONS:
-        images.load_into_engine(images.etcd(str(version)))
+    for version in minor_versions:
+        images.load_into_engine(images.etcd(version))
 
 
 async def until(condition: Callable[[], Awaitable[_T]], *, within: float = _DEADLINE) -> _T:

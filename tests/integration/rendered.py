@@ -27,6 +27,7 @@ from tests.integration.etcd_servers import tls_context
 from tests.integration.etcd_servers import until as answer
 from tests.integration.kubelet import DEADLINE, Kubelet, Running
 from tests.unit.resources.build import IDENTITY, START_CHECK, spec
+from tests.versions import each_etcd
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator
@@ -130,7 +131,7 @@ class Cluster:
         self.kubelet.secrets[member] = keys.secret(IDENTITY, member, data, labels=labels)
 
 
-@pytest.fixture(scope="session", params=sorted(versions.ETCD.values()))
+@pytest.fixture(scope="session", params=each_etcd(versions.ETCD.values()))
 def version(request: pytest.FixtureRequest) -> str:
     """Each supported minor version, loaded into the local Docker engine."""
     release: str = request.param

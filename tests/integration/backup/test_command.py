@@ -28,6 +28,7 @@ from etcd_operator.agent_api import restored
 from tests.integration.backup import etcd_process
 from tests.integration.backup.command import PROGRAM, environment, programs, run
 from tests.integration.backup.faults import Fault
+from tests.versions import each_etcd
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -37,7 +38,7 @@ if TYPE_CHECKING:
     from tests.integration.backup.seaweedfs import Server
 
 
-@pytest.mark.parametrize("version", versions.ETCD)
+@pytest.mark.parametrize("version", each_etcd(versions.ETCD))
 def test_a_backup_is_saved_encrypted_and_restored(version: str, location: Location, tmp_path: Path) -> None:
     identity = pyrage.x25519.Identity.generate()
     key = tmp_path / "key.txt"
@@ -67,7 +68,7 @@ def test_a_backup_is_saved_encrypted_and_restored(version: str, location: Locati
     assert [(backup["path"], backup["state"]) for backup in listed] == [(path, "Verified")]
 
 
-@pytest.mark.parametrize("version", versions.ETCD)
+@pytest.mark.parametrize("version", each_etcd(versions.ETCD))
 def test_a_snapshot_file_of_another_tool_is_described_and_fetched(
     version: str, location: Location, tmp_path: Path
 ) -> None:

@@ -7,15 +7,16 @@ import pytest
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
 from tests.integration.etcd_servers import STABLE_LEADER, VERSIONS, CAs, Lab, Server, ensure_images
+from tests.versions import each_etcd
 
 
 @pytest.fixture(scope="session", autouse=True)
-def images() -> None:
+def images(etcd_versions: tuple[str, ...]) -> None:
     """Load the images that the tests start."""
-    ensure_images()
+    ensure_images(etcd_versions)
 
 
-@pytest.fixture(scope="session", params=VERSIONS, ids=str)
+@pytest.fixture(scope="session", params=each_etcd(VERSIONS))
 def version(request: pytest.FixtureRequest) -> Version:
     """Each supported minor version."""
     found: Version = request.param
