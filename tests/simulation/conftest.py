@@ -20,7 +20,10 @@ TALLY = pytest.StashKey[Tally]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add `--moments`."""
+    """Add `--disturb` and `--moments`."""
+    parser.addoption(
+        "--disturb", choices=("all", "main"), default="all", help="which scenarios of test_scenarios.py are disturbed"
+    )
     parser.addoption("--moments", type=int, help="try each accident of test_every_moment.py at only so many moments")
 
 

@@ -1,18 +1,57 @@
 """Every scenario ends as expected, even if the operator crashes, loses requests, reads stale objects or writes late."""
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
-import pytest
+from dataclasses import replace
 
 from tests.simulation import scenarios
 from tests.simulation.process_pool import Job
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
+BY_NAME = {scenario.name: scenario for scenario in scenarios.ALL}
+
+MAIN = (
+    "create 3",
+    "3 to 5",
+    "5 to 3",
+    "1 to 3",
+    "3 to 1",
+    "3 to 0 to 3",
+    "3 of 3 Pods deleted by hand",
+    "a volume is lost",
+    "1 of 3 volumes emptied, container restarted in place, operator up",
+    "2 of 3 volumes emptied, container restarted in place, operator up",
+    "a node is permanently off",
+    "certificates are renewed",
+    "a setting changes",
+    "upgrade from 3.6 to 3.7",
+    "downgrade from 3.7 to 3.6",
+    "volumes grow",
+    "restored with 3 members",
+)
+"""The scenarios that are disturbed at every step even with `--disturb=main`."""
 
 
-@pytest.mark.parametrize("job", [Job(scenario.name) for scenario in scenarios.ALL], ids=str)
-def test_the_cluster_ends_as_expected_whatever_fails_during(explored: Callable[[Job], None], job: Job) -> None:
+class Undisturbed(Job):
+    """A scenario that runs once, without a failure of the operator."""
+
+    def __str__(self):
+        return f"{self.name} (undisturbed)"
+
+    def run(self, explorer):
+        """Run the scenario. Raises Violated."""
+        scenario = BY_NAME[self.name]
+        explorer.explore(replace(scenario, disturbed_after=len(scenario.script) + 1))
+
+
+def pytest_generate_tests(metafunc):
+    if "job" in metafunc.fixturenames:
+        disturbed = MAIN if metafunc.config.getoption("disturb") == "main" else BY_NAME
+        jobs = [*map(Job, disturbed), *(Undisturbed(name) for name in BY_NAME if name not in disturbed)]
+        metafunc.parametrize("job", jobs, ids=str)
+
+
+def test_the_cluster_ends_as_expected_whatever_fails_during(explored, job):
     explored(job)
+
+
+def test_the_names_of_scenarios_are_unique_and_include_the_main_ones():
+    assert len(BY_NAME) == len(scenarios.ALL)
+    assert set(MAIN) <= set(BY_NAME)
