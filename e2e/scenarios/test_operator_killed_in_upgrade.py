@@ -101,15 +101,8 @@ def test_an_upgrade_completes_even_if_the_operator_is_killed_repeatedly(
         for moment in moments:
             eventually(lambda: MOMENTS[moment](upgrade), every=0.1)  # noqa: B023 - called at once
             killed.append(operator.kill_leader())
-        eventually(lambda: _runs(orders, NEW))
+        eventually(lambda: orders.runs(NEW))
     assert len(set(killed)) == len(moments)
     assert orders.members() == members
     has_exactly(orders, 3)
     all_members_have_the_same_data(orders)
-
-
-def _runs(orders: EtcdCluster, version: str) -> None:
-    status = orders.status()
-    assert {member.get("version") for member in status["members"]} == {version}, status["plan"]
-    assert status["version"] == version
-    orders.becomes_healthy(within=0)

@@ -126,6 +126,13 @@ class EtcdCluster:
         eventually(check, within=within)
         return self
 
+    def runs(self, version: str) -> None:
+        """Check that every member runs this version of etcd, and that the cluster is healthy."""
+        status = self.status()
+        assert {member.get("version") for member in status["members"]} == {version}, status["plan"]
+        assert status["version"] == version
+        self.becomes_healthy(within=0)
+
     def becomes(self, kind: str, status: str, *, reason: str | None = None, within: float = DEADLINE) -> Json:
         """Wait until the condition `kind` has `status` and, if given, `reason`. Return the condition."""
 
