@@ -2,23 +2,22 @@
 
 import hashlib
 import json
-import time
 from collections.abc import Iterator
-from typing import Any
 
 import pytest
 
 from e2e.cluster import Cluster
+from e2e.support.backups import completed, create_backup
 from e2e.support.clusters import EtcdCluster
 from e2e.support.etcdctl import etcdctl
 from e2e.support.guarantees import writing
 from e2e.support.kube import Json, Kind, Kube, KubeError
 from e2e.support.namespaces import Namespaces
 from e2e.support.operator import Operator
+from e2e.support.stages import BackupStage, backup_reaches
 from e2e.support.store import BUCKET, Store
 from e2e.support.waiting import eventually
 from etcd_operator.api import API_VERSION
-from etcd_operator.resources.backup_job import BACKUP_OF
 
 KEY = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 """A public key. Its private key doesn't exist here."""
@@ -37,21 +36,9 @@ def _backups(orders: EtcdCluster) -> dict[str, Json]:
     return {each["metadata"]["name"]: each for each in orders.kube.list(Kind.BACKUP, orders.namespace)}
 
 
-def _create(orders: EtcdCluster, name: str, **spec: Any) -> None:
-    about = {"apiVersion": API_VERSION, "kind": "EtcdBackup", "metadata": {"name": name}}
-    orders.kube.apply({**about, "spec": {"clusterName": orders.name, **spec}}, namespace=orders.namespace)
-
-
 def _finishes(orders: EtcdCluster, name: str) -> Json:
     """Wait until a backup is complete, check that the bucket has it once and whole, and return its status."""
-
-    def check() -> Json:
-        status: Json = orders.kube.get(Kind.BACKUP, orders.namespace, name).get("status", {})
-        assert status.get("phase") in {"Complete", "Failed"}, status
-        return status
-
-    status = eventually(check)
-    assert status["phase"] == "Complete", status
+    status = completed(orders, name)
     with Store(orders.kube, orders.namespace).client() as s3:
         keys = [each["Key"] for each in s3.list_objects_v2(Bucket=BUCKET)["Contents"]]
         manifest = f"{status['path']}/manifest.json"
@@ -64,7 +51,7 @@ def _finishes(orders: EtcdCluster, name: str) -> Json:
 
 def test_an_encrypted_backup_is_taken_and_test_restored_while_clients_write(orders: EtcdCluster) -> None:
     with writing(orders):
-        _create(orders, "before-migration", ttl="720h")
+        create_backup(orders, "before-migration", ttl="720h")
         status = _finishes(orders, "before-migration")
     assert status["path"] == f"{orders.namespace}/orders/{orders.uid()}/before-migration"
     assert status["restoreTest"]["result"] == "Passed", status
@@ -74,7 +61,7 @@ def test_an_encrypted_backup_is_taken_and_test_restored_while_clients_write(orde
 
 
 def test_scheduled_backups_are_taken_pruned_and_reported_in_the_cluster_status(orders: EtcdCluster) -> None:
-    _create(orders, "before-migration", ttl="720h")  # it exists already, unless the previous test failed
+    create_backup(orders, "before-migration", ttl="720h")  # it exists already, unless the previous test failed
 
     def scheduled() -> list[str]:
         found = _backups(orders).items()
@@ -99,51 +86,45 @@ def _first(names: list[str]) -> str:
     return names[0]
 
 
-DELETIONS = [(kind, seconds) for seconds in (0.5, 1, 1.5, 2, 2.5, 3, 4, 5, 6, 8) for kind in (Kind.POD, Kind.JOB)]
-FEW = [(kind, seconds) for kind, seconds in DELETIONS if seconds in {1, 2.5, 4}]
+FEW = (BackupStage.SAVING, BackupStage.RESTORING, BackupStage.CHECKING)
 
 
-@pytest.mark.repeated("deletion", DELETIONS, few=FEW)
+@pytest.mark.parametrize("kind", [Kind.POD, Kind.JOB], ids=["pod", "job"])
+@pytest.mark.repeated("stage", tuple(BackupStage), few=FEW)
 def test_a_backup_completes_even_if_its_pod_or_job_is_deleted(
-    orders: EtcdCluster, deletion: tuple[Kind, float]
+    orders: EtcdCluster, kind: Kind, stage: BackupStage
 ) -> None:
-    kind, seconds = deletion
-    name = f"disturbed-{kind.value.kind.lower()}-{seconds:g}".replace(".", "-")
-    _create(orders, name)
-
-    def started() -> list[str]:
-        found = [each["metadata"]["name"] for each in orders.kube.list(kind, orders.namespace)]
-        assert any(each.startswith(name) for each in found), f"no {kind.value.kind} of {name} among {found}"
-        return [each for each in found if each.startswith(name)]
-
-    victims = eventually(started, every=0.1)
-    time.sleep(seconds)
-    for victim in victims:
-        orders.kube.delete(kind, orders.namespace, victim, grace_seconds=0)
+    name = f"{kind.name}-deleted-{stage.name}".lower()
+    create_backup(orders, name)
+    for pod in backup_reaches(orders, name, stage):
+        victim = pod["metadata"] if kind is Kind.POD else pod["metadata"]["ownerReferences"][0]
+        orders.kube.delete(kind, orders.namespace, victim["name"], grace_seconds=0)
     status = _finishes(orders, name)
     assert status["path"].endswith(name)
     assert status["restoreTest"]["result"] in {"Passed", "Untested"}, status
 
 
 @pytest.mark.serial
-@pytest.mark.repeated("seconds", (0.2, 0.5, 1, 1.5, 2, 3, 4, 5, 6, 8), few=(0.5, 2, 5))
+@pytest.mark.repeated(
+    "stage", tuple(BackupStage), few=(BackupStage.SCHEDULED, BackupStage.SAVING, BackupStage.CHECKING)
+)
 def test_a_backup_completes_even_if_the_operator_is_killed(
-    orders: EtcdCluster, operator: Operator, seconds: float
+    orders: EtcdCluster, operator: Operator, stage: BackupStage
 ) -> None:
-    name = f"operator-killed-after-{seconds:g}".replace(".", "-")
-    _create(orders, name)
-    time.sleep(seconds)
+    name = f"operator-killed-{stage.name}".lower()
+    create_backup(orders, name)
+    backup_reaches(orders, name, stage)
     operator.kill_leader()
     assert _finishes(orders, name)["restoreTest"]["result"] == "Passed"
 
 
 @pytest.mark.serial
 @pytest.mark.usefixtures("nodes", "powered")
-@pytest.mark.repeated("apart", (0.5, 1, 2, 3), few=(1.5,))
+@pytest.mark.repeated("stage", tuple(BackupStage), few=(BackupStage.SAVING,))
 def test_backups_complete_on_another_node_if_their_node_loses_power(
-    cluster: Cluster, kube: Kube, namespace: str, apart: float
+    cluster: Cluster, kube: Kube, namespace: str, stage: BackupStage
 ) -> None:
-    """Three backups start `apart` seconds apart, so that the power fails at three different stages of a backup."""
+    """Each of three backups starts when the previous one has reached `stage`, so the power fails at three stages."""
     *others, lost = cluster.nodes
     kube.kubectl("cordon", lost)
     Store(kube, namespace).start(cluster)
@@ -155,20 +136,14 @@ def test_backups_complete_on_another_node_if_their_node_loses_power(
     kube.kubectl("uncordon", lost)
     kube.kubectl("cordon", *others)
     for each in clusters:
-        _create(each, f"{each.name}-interrupted")
-        time.sleep(apart)
-    eventually(lambda: _run_on(clusters[-1], lost), every=0.1)
+        create_backup(each, f"{each.name}-interrupted")
+        for pod in backup_reaches(each, f"{each.name}-interrupted", stage):
+            assert pod["spec"]["nodeName"] == lost
     cluster.power_off(lost)
     kube.kubectl("uncordon", *others)
     for each in clusters:
         status = _finishes(each, f"{each.name}-interrupted")
         assert status["restoreTest"]["result"] in {"Passed", "Untested"}, status
-
-
-def _run_on(orders: EtcdCluster, node: str) -> None:
-    """Check that a backup of the cluster has a Pod on this node."""
-    pods = orders.kube.list(Kind.POD, orders.namespace, labels=f"{BACKUP_OF}={orders.uid()}")
-    assert node in [pod["spec"].get("nodeName") for pod in pods], "no backup runs there"
 
 
 @pytest.mark.parametrize(
@@ -188,7 +163,7 @@ def test_a_backup_reports_what_is_wrong_with_its_store(
     about = {"apiVersion": API_VERSION, "kind": "EtcdBackupStore", "metadata": {"name": name}}
     orders.kube.apply({**about, "spec": {**valid, **store}}, namespace=orders.namespace)
     orders.change(backup={"storeName": name, "suspend": True})
-    _create(orders, name)
+    create_backup(orders, name)
 
     def explained() -> None:
         status = orders.kube.get(Kind.BACKUP, orders.namespace, name).get("status", {})
@@ -200,7 +175,7 @@ def test_a_backup_reports_what_is_wrong_with_its_store(
 
 
 def test_backups_and_the_location_of_a_store_are_immutable(orders: EtcdCluster) -> None:
-    _create(orders, "fixed")
+    create_backup(orders, "fixed")
     with pytest.raises(KubeError, match="create another EtcdBackup"):
         orders.kube.patch(Kind.BACKUP, orders.namespace, "fixed", {"spec": {"ttl": "1h"}})
     with pytest.raises(KubeError, match="create another EtcdBackupStore"):
@@ -213,7 +188,7 @@ def test_backups_and_scaling_work_with_etcd_authentication(cluster: Cluster, kub
     (member,) = orders.members()
     for command in ("user add root --no-password", "user grant-role root root", "auth enable"):
         etcdctl(orders, *command.split(), member=member)
-    _create(orders, "authenticated")
+    create_backup(orders, "authenticated")
     assert _finishes(orders, "authenticated")["restoreTest"]["result"] == "Passed"
     orders.scale(3)
     orders.becomes_healthy()

@@ -1,7 +1,6 @@
 """A deleted cluster comes back from its backup under the same name, with the same manifest."""
 
 import socket
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -11,6 +10,7 @@ import pyrage
 import pytest
 
 from e2e.cluster import Cluster
+from e2e.support.backups import back_up
 from e2e.support.clusters import EtcdCluster, one_pod_per
 from e2e.support.etcdctl import etcdctl
 from e2e.support.guarantees import writing
@@ -18,9 +18,9 @@ from e2e.support.invariants import all_members_have_the_same_data, has_exactly
 from e2e.support.kube import Json, Kind, Kube, KubeError
 from e2e.support.namespaces import Namespaces
 from e2e.support.operator import Operator
+from e2e.support.stages import RestoreStage, restore_reaches
 from e2e.support.store import Store, secret
 from e2e.support.waiting import eventually
-from etcd_operator.api import API_VERSION
 from etcd_operator.resources.names import CLIENT_PORT
 from etcd_operator.resources.ownership import CLUSTER, SERVING
 from etcd_operator.resources.restore_pod import IDENTITY_KEY, RESTORES
@@ -32,8 +32,11 @@ ENCRYPTION: Json = {"recipients": [str(IDENTITY.to_public())]}
 SOURCE: Json = {"storeName": "prod", "identitySecretName": "backup-key"}
 RESTORE: Json = {"restore": {**SOURCE, "ifMissing": "StartEmpty"}}
 BACKUP: Json = {"storeName": "prod"}
-APART = 7
-"""Seconds between the starts of restores that are interrupted together."""
+
+STAGES = tuple(RestoreStage)
+THREE_TIMES = [STAGES[first : first + 3] for first in range(len(STAGES) - 2)]
+FEW = [(RestoreStage.FETCHING, RestoreStage.JOINING, RestoreStage.ETCD_STARTED)]
+"""The stages at which one restore is interrupted."""
 
 KEYS = [f"key-{number}" for number in range(50)]
 
@@ -48,22 +51,9 @@ def orders(cluster: Cluster, kube: Kube, namespaces: Namespaces) -> Iterator[Etc
         with orders.etcd() as etcd:
             for key in KEYS:
                 etcd.put(key, key)
-        _back_up(orders, "first")
+        back_up(orders, "first", restoreTest=False)
         kube.apply(secret("backup-key", {IDENTITY_KEY: str(IDENTITY)}), namespace=namespace)
         yield orders
-
-
-def _back_up(orders: EtcdCluster, name: str) -> None:
-    """Take a backup, and wait until it is complete."""
-    about = {"apiVersion": API_VERSION, "kind": "EtcdBackup", "metadata": {"name": name}}
-    spec = {"clusterName": orders.name, "restoreTest": False}
-    orders.kube.apply({**about, "spec": spec}, namespace=orders.namespace)
-
-    def complete() -> None:
-        status = orders.kube.get(Kind.BACKUP, orders.namespace, name).get("status", {})
-        assert status.get("phase") == "Complete", status
-
-    eventually(complete)
 
 
 def _lose(orders: EtcdCluster) -> int:
@@ -79,6 +69,12 @@ def _comes_back(orders: EtcdCluster) -> None:
     """Apply the manifest again, and check that the cluster has the data of the backup."""
     orders.apply(bootstrap=RESTORE, backup=BACKUP)
     _has_the_data(orders)
+
+
+def _restore_if_new(orders: EtcdCluster) -> None:
+    if "restore" not in orders.status():
+        _lose(orders)
+        _comes_back(orders)
 
 
 def _has_the_data(orders: EtcdCluster) -> None:
@@ -113,7 +109,8 @@ def test_a_deleted_cluster_comes_back_from_the_same_manifest(orders: EtcdCluster
 
 
 def test_a_second_restore_continues_the_history_of_the_first(orders: EtcdCluster) -> None:
-    _back_up(orders, "second")
+    _restore_if_new(orders)
+    back_up(orders, "second", restoreTest=False)
     first = orders.status()["restore"]["newRevision"]
     _lose(orders)
     _comes_back(orders)
@@ -196,7 +193,7 @@ def test_a_kubernetes_api_server_continues_after_its_etcd_is_restored(
     # A connection that is opened before kube-proxy knows the Service hangs, and the API server would exit.
     eventually(lambda: _accepts_connections(address))
     with ApiServer.built(tmp_path, external_etcd=f"http://{address}:{CLIENT_PORT}") as server:
-        revision = restored_apiserver.write_around(server, partial(_back_up, etcd, "kubernetes"))
+        revision = restored_apiserver.write_around(server, partial(back_up, etcd, "kubernetes", restoreTest=False))
         _lose(etcd)
         apply().becomes_healthy()
         restored_apiserver.continues(server, old=revision, new=etcd.status()["restore"]["newRevision"])
@@ -208,26 +205,28 @@ def _accepts_connections(address: str) -> None:
         assert connection.connect_ex((address, CLIENT_PORT)) == 0, f"{address} doesn't accept connections"
 
 
-@pytest.mark.repeated("pause", (0.5, 1, 1.5, 2, 2.5, 3, 4), few=(2,))
-def test_a_restore_completes_even_if_its_pods_are_deleted(orders: EtcdCluster, pause: float) -> None:
+@pytest.mark.repeated("stages", THREE_TIMES, few=FEW)
+def test_a_restore_completes_even_if_its_pods_are_deleted(
+    orders: EtcdCluster, stages: tuple[RestoreStage, ...]
+) -> None:
     _lose(orders)
     orders.apply(bootstrap=RESTORE, backup=BACKUP)
-    for _ in range(3):
-        time.sleep(pause)
+    for stage in stages:
+        restore_reaches(orders, stage)
         for pod in orders.pods():
             orders.kube.delete(Kind.POD, orders.namespace, pod["metadata"]["name"], grace_seconds=0)
     _has_the_data(orders)
 
 
 @pytest.mark.serial
-@pytest.mark.repeated("pause", (0.5, 1, 1.5, 2, 2.5, 3, 4), few=(2,))
+@pytest.mark.repeated("stages", THREE_TIMES, few=FEW)
 def test_a_restore_completes_even_if_the_operator_is_killed(
-    orders: EtcdCluster, operator: Operator, pause: float
+    orders: EtcdCluster, operator: Operator, stages: tuple[RestoreStage, ...]
 ) -> None:
     _lose(orders)
     orders.apply(bootstrap=RESTORE, backup=BACKUP)
-    for _ in range(3):
-        time.sleep(pause)
+    for stage in stages:
+        restore_reaches(orders, stage)
         operator.kill_leader()
     _has_the_data(orders)
 
@@ -236,9 +235,7 @@ def test_a_restore_completes_even_if_the_operator_is_killed(
 def test_a_new_operator_repairs_and_restarts_a_restored_cluster_without_its_store(
     orders: EtcdCluster, operator: Operator
 ) -> None:
-    if "restore" not in orders.status():  # the previous test has restored it, unless it failed
-        _lose(orders)
-        _comes_back(orders)
+    _restore_if_new(orders)
     first = orders.members()[0]
 
     def replaced() -> None:
@@ -256,11 +253,13 @@ def test_a_new_operator_repairs_and_restarts_a_restored_cluster_without_its_stor
 
 @pytest.mark.serial
 @pytest.mark.usefixtures("nodes", "powered")
-@pytest.mark.repeated("seconds", range(APART), few=(1,))
+@pytest.mark.repeated(
+    "stage", [stage for stage in STAGES if stage <= RestoreStage.ETCD_STARTED], few=(RestoreStage.FETCHING,)
+)
 def test_another_member_is_restored_if_the_node_of_the_first_one_loses_power(
-    orders: EtcdCluster, cluster: Cluster, kube: Kube, namespace: str, seconds: float
+    orders: EtcdCluster, cluster: Cluster, kube: Kube, namespace: str, stage: RestoreStage
 ) -> None:
-    """The power fails `seconds` after the last of three restores has started, so each one is at another stage."""
+    """Three restores start one after the other. The power fails when the last one has reached `stage`."""
     # The first node has the API server, and the store's node has the backups.
     store = kube.get(Kind.POD, orders.namespace, "s3")["spec"]["nodeName"]
     lost = next(node for node in cluster.nodes[1:] if node != store)
@@ -270,11 +269,11 @@ def test_another_member_is_restored_if_the_node_of_the_first_one_loses_power(
     bootstrap = {"restore": {**SOURCE, "path": f"{orders.namespace}/{orders.name}"}}
     copies = [EtcdCluster(kube, namespace, name) for name in ("first", "second", "third")]
     kube.kubectl("cordon", *others)
-    for copy, pause in zip(copies, (APART, APART, seconds), strict=True):
+    for copy, reached in zip(copies, (RestoreStage.ETCD_STARTED, RestoreStage.PUBLISHING, stage), strict=True):
         # No second member fits on the node. Otherwise the restore could complete, and then the quorum would be lost.
         copy.apply(bootstrap=bootstrap, pod=one_pod_per("kubernetes.io/hostname", of=copy.name))
         eventually(partial(_a_member_is_on, copy, lost))
-        time.sleep(pause)
+        restore_reaches(copy, reached)
     cluster.power_off(lost)
     for copy in copies:
         copy.change(pod={"affinity": None})
