@@ -5,17 +5,23 @@ VENV := .venv
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 INSTALL := $(BIN)/uv pip install --quiet --system-certs --python $(BIN)/python
-# `make test` ends with a table of the durations in these reports.
-PYTEST = $(BIN)/pytest --junit-xml=build/tests/$@.xml
+PYTEST = $(BIN)/pytest --durations=5 --junit-xml=build/tests/$@.xml
 # The number of test files that run at the same time. Most tests mostly wait.
 FILES = --dist=loadfile --numprocesses
 # Python compiles each module once, on its first import. Tests start hundreds of processes.
 unexport PYTHONDONTWRITEBYTECODE
 
+# `make test-all` runs whole folders. These lists only decide what `make test` runs as well.
+TOOLS := $(addprefix tests/unit/,bench chaos demo mutants)
+QUICK_INTEGRATION := $(addprefix tests/integration/,api backup/test_command.py deploy/test_what_the_chart_renders.py \
+	etcd/test_calls.py etcd/test_membership_contract.py kube/test_calls.py kube/test_status.py test_start_guard.py) \
+	$(wildcard tests/integration/releases)
+QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manifest.py)
+
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: demo cluster test lint unit simulation mutants integration e2e scenarios serial-scenarios soak chaos bench image \
-	clean help
+.PHONY: demo cluster test test-all lint unit quick-simulation quick-integration quick-scenarios tools simulation mutants \
+	integration e2e scenarios serial-scenarios soak chaos bench image clean help
 
 demo: $(READY) ## Shows the operator at work, on a new local Kubernetes or on the one that KUBECONFIG names
 	$(BIN)/python -m e2e.demo
@@ -23,8 +29,13 @@ demo: $(READY) ## Shows the operator at work, on a new local Kubernetes or on th
 cluster: $(READY) ## Starts a local Kubernetes with three nodes, and prints the path of its kubeconfig
 	$(BIN)/python -m e2e.cluster up
 
-test: $(READY) ## Runs all tests, from the linter to a real Kubernetes, and prints how long they took
-	MOMENTS=3 $(BIN)/python -m tests.suite
+test: $(READY) ## Runs the main tests, from the linter to a real Kubernetes; KUBERNETES=1.31 for the oldest version
+	tests/run-parts lint unit quick-simulation quick-integration quick-scenarios
+
+# The mutants only get the processor time that all others leave, so they need longer than alone.
+test-all: $(READY) ## Runs all tests with all versions of etcd, and the mutants
+	MOMENTS=3 MUTANTS_WITHIN=3600 BESIDE="simulation mutants" \
+		tests/run-parts lint unit tools scenarios integration serial-scenarios
 
 lint: $(READY) ## Checks style, types and imports
 	$(BIN)/ruff check .
@@ -32,14 +43,26 @@ lint: $(READY) ## Checks style, types and imports
 	$(BIN)/mypy
 	$(BIN)/lint-imports
 
-unit: $(READY) ## Runs the unit tests
-	$(PYTEST) tests/unit --numprocesses=auto
+unit: $(READY) ## Runs the unit tests of the operator and the backup agent
+	$(PYTEST) tests/unit $(addprefix --ignore=,$(TOOLS)) --numprocesses=auto
+
+quick-simulation: $(READY) ## Simulates each scenario once, and the main ones with a crash after every step
+	$(PYTEST) tests/simulation/test_scenarios.py --disturb=main
+
+quick-integration: $(READY) ## Runs the main tests with real etcd 3.6, a real store and a real API server
+	$(PYTEST) $(QUICK_INTEGRATION) --etcd=3.6 $(FILES)=4 --no-loadscope-reorder
+
+quick-scenarios: $(READY) ## Takes a cluster from its creation to its restore, on a real Kubernetes
+	$(PYTEST) $(QUICK_SCENARIOS) --etcd=3.6 -m "not serial" $(FILES)=2
+
+tools: $(READY) ## Runs the unit tests of the benchmarks, the chaos test, the demo and the mutants
+	$(PYTEST) $(TOOLS) --numprocesses=auto
 
 simulation: $(READY) ## Runs the operator against a simulated Kubernetes and etcd, and crashes it after every step
 	$(PYTEST) tests/simulation $(if $(MOMENTS),--moments=$(MOMENTS))
 
 mutants: $(READY) ## Removes one safety check at a time and expects a test to fail; GUARD=quorum for some
-	$(BIN)/python -m tests.mutants $(GUARD)
+	$(BIN)/python -m tests.mutants $(if $(MUTANTS_WITHIN),--within=$(MUTANTS_WITHIN)) $(GUARD)
 
 integration: $(READY) ## Runs the tests with real etcd 3.5, 3.6 and 3.7, and a real API server
 	$(PYTEST) tests/integration $(FILES)=5 --no-loadscope-reorder $(SOAK)
@@ -68,7 +91,7 @@ clean: $(READY) ## Deletes the local Kubernetes, but not the cache
 	$(BIN)/python -m e2e.cluster down
 
 help: ## Shows this list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 # uv installs in 3 s what takes pip 45 s.
 $(READY): constraints/installer.txt constraints/dev.txt pyproject.toml
