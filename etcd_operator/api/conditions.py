@@ -52,7 +52,7 @@ class Phase(Word):
 
 
 class Action(Word):
-    """What the operator does now: `status.plan.action`, and the reason of the event about it."""
+    """What the operator is doing: `status.plan.action`, and the reason of the event about it."""
 
     STABLE = "Stable", "Nothing: the cluster is as specified."
     BLOCKED = "Blocked", "Nothing, because it can't. `plan.blocked` has the reasons."
@@ -75,7 +75,7 @@ class Action(Word):
     PREPARE_DOWNGRADE = "PrepareDowngrade", "etcd converts its data for the lower version."
     CLEAN_UP = "CleanUp", "It deletes the objects of removed members."
     APPLY_OBJECTS = "ApplyObjects", "It creates or corrects Services, claims and the disruption budget."
-    UPDATE_SECRETS = "UpdateSecrets", "It creates or renews CAs, certificates and other content of Secrets."
+    UPDATE_SECRETS = "UpdateSecrets", "It creates CAs, issues and renews certificates, and updates Secrets."
     SET_VOLUME_RETENTION = "SetVolumeRetention", "It sets whether Kubernetes deletes the claims with the cluster."
     EXPAND_VOLUMES = "ExpandVolumes", "Kubernetes expands a volume."
     ENABLE_TRAFFIC = "EnableTraffic", "Members receive connections from the Service."

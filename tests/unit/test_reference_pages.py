@@ -1,0 +1,71 @@
+"""The reference pages name every metric, flag, label and Secret that the code has."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import typer
+
+from etcd_operator import pki
+from etcd_operator.__main__ import app
+from etcd_operator.api import GROUP
+from etcd_operator.resources import secret
+from etcd_operator.resources.names import Identity
+from etcd_operator.resources.ownership import TRACKING_KEYS, cluster_labels
+from etcd_operator.runtime.events import CONTROLLER
+from etcd_operator.runtime.metrics import Metrics
+
+ROOT = Path(__file__).parents[2]
+ORDERS = Identity("orders", "shop", "uid")
+
+
+def text_of(page):
+    return (ROOT / "docs" / page).read_text()
+
+
+def rows_of(page, prefix):
+    """Return the cells of the table rows whose first cell is code that begins with `prefix`, by that cell."""
+    lines = [line for line in text_of(page).splitlines() if line.startswith(f"| `{prefix}")]
+    rows = ([cell.strip(" `") for cell in line.strip("|").split("|")] for line in lines)
+    return {first: rest for first, *rest in rows}
+
+
+def test_each_metric_is_listed_with_its_type():
+    exported = {
+        family.name + ("_total" if family.type == "counter" else ""): family.type
+        for family in Metrics().registry.collect()
+    }
+    assert {name: cells[0] for name, cells in rows_of("reference/metrics.md", "etcd_operator_").items()} == exported
+
+
+def test_each_flag_is_listed_with_its_default():
+    options = {option.opts[0]: option for option in typer.main.get_command(app).commands["run"].params}
+    listed = rows_of("reference/flags.md", "--")
+    assert listed.keys() == options.keys()
+    for flag, option in options.items():
+        assert listed[flag][0].startswith("required") == option.required, flag
+        assert option.default is None or listed[flag][0] == str(option.default), flag
+
+
+def test_each_label_and_annotation_is_listed():
+    source = "".join(path.read_text() for path in (ROOT / "etcd_operator").rglob("*.py"))
+    used = {f"{GROUP}/{name}" for name in re.findall(rf'"(?:\{{GROUP\}}|{re.escape(GROUP)})/([a-z-]+)"', source)}
+    assert rows_of("reference/labels.md", "").keys() == (used - {CONTROLLER}) | cluster_labels(ORDERS).keys()
+
+
+def test_each_key_that_is_not_copied_to_pods_is_listed():
+    assert set(re.findall(r"^- `(.+)`$", text_of("reference/labels.md"), re.MULTILINE)) == TRACKING_KEYS
+
+
+def test_each_secret_is_listed_with_all_keys():
+    names = {getattr(ORDERS, name) for name in dir(Identity) if name.endswith("_secret")}
+    assert rows_of("concepts/certificates.md", "orders").keys() == names
+    keys = [key for name, key in vars(secret).items() if name.isupper() and isinstance(key, str)]
+    assert [key for key in keys if f"`{key}`" not in text_of("concepts/certificates.md")] == []
+
+
+def test_the_lifetimes_of_certificates_are_those_that_the_operator_uses():
+    page = text_of("concepts/certificates.md")
+    assert f"| Certificates | {pki.LEAF_LIFETIME.days} days" in page
+    assert f"| CAs | {pki.CA_LIFETIME.days} days" in page
