@@ -6,6 +6,7 @@ from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
 
+from e2e.cluster.versions import DEFAULT_KUBERNETES, KUBERNETES
 from etcd_operator.etcd.versions import (
     DEFECTS,
     NEWEST,
@@ -18,9 +19,29 @@ from etcd_operator.etcd.versions import (
 PAGE = Path(__file__).parents[1] / "docs" / "reference" / "versions.md"
 
 TEXT = """\
-# Upgrade paths
+# Supported versions
 
-This page is written by `deploy/render.py` from `etcd_operator/etcd/versions.py`, which the operator uses as well.
+This page is written by `deploy/render.py` from the versions that the operator accepts and that its tests run.
+
+## Kubernetes
+
+| Version | Tested by |
+| --- | --- |
+{kubernetes}
+
+No other version is tested. On 1.30, clusters run but backups don't work: the operator selects EtcdBackups by a field,
+which needs 1.31.
+
+## etcd
+
+| Minor version | Accepted releases | Tested release |
+| --- | --- | --- |
+{etcd}
+
+The operator rejects other releases of these minor versions unless `spec.allowUnsafeVersion` is true: older ones have
+[known issues](#releases-with-known-issues), and newer ones are untested.
+
+## Upgrade paths
 [Rollouts](../concepts/rollouts.md) describes what happens to the members.
 
 {ways}
@@ -34,20 +55,23 @@ This page is written by `deploy/render.py` from `etcd_operator/etcd/versions.py`
 During an upgrade you can always go back to a version that a member still runs.
 
 ## Releases with known issues
-The operator rejects releases before these, and releases that are newer than those in the table above, unless
-`spec.allowUnsafeVersion` is true.
 
-| Before | |
-| --- | --- |
+| Fixed in | In earlier releases | Source |
+| --- | --- | --- |
 {defects}
 """
+
+
+def oldest_accepted(minor: int) -> Version:
+    """Return the first release of a minor version without a known issue."""
+    return max((defect.fixed for defect in DEFECTS if defect.fixed.minor == minor), default=Version(3, minor, 0))
 
 
 def sources() -> list[tuple[Version, Version]]:
     """Return ranges of releases with the same upgrade paths, as their first and last release."""
     ranges: list[tuple[Version, Version]] = []
     for minor, newest in sorted(NEWEST.items()):
-        safe = max((defect.fixed for defect in DEFECTS if defect.fixed.minor == minor), default=Version(3, minor, 0))
+        safe = oldest_accepted(minor)
         starts = sorted({safe, *(required for required in REQUIRED_BEFORE_UPGRADE.values() if required.minor == minor)})
         starts.append(replace(newest, patch=newest.patch + 1))
         ranges += [(first, replace(after, patch=after.patch - 1)) for first, after in pairwise(starts)]
@@ -78,5 +102,25 @@ def rendered() -> str:
     for first, last in sources():
         name = str(first) if first == last else f"{first} to {last}"
         rows.append(f"| {name} | {' | '.join(way(first, target) for target in targets)} |")
-    defects = "\n".join(f"| {defect.fixed} | {defect.what} |" for defect in sorted(DEFECTS, key=lambda one: one.fixed))
-    return TEXT.format(ways="\n".join(rows), defects=defects)
+    return TEXT.format(kubernetes=_kubernetes(), etcd=_etcd(), ways="\n".join(rows), defects=_defects())
+
+
+def _kubernetes() -> str:
+    return "\n".join(
+        f"| {release} | `{'' if minor == DEFAULT_KUBERNETES else f'KUBERNETES={minor} '}make test` |"
+        for minor, release in KUBERNETES.items()
+    )
+
+
+def _etcd() -> str:
+    return "\n".join(
+        f"| 3.{minor} | {oldest_accepted(minor)} to {newest} | {newest} |" for minor, newest in sorted(NEWEST.items())
+    )
+
+
+def _defects() -> str:
+    rows = []
+    for defect in sorted(DEFECTS, key=lambda one: one.fixed):
+        source = "etcd's changelog" if defect.source is None else f"[etcd's report]({defect.source})"
+        rows.append(f"| {defect.fixed} | {defect.what} | {source} |")
+    return "\n".join(rows)

@@ -58,7 +58,7 @@ REQUIRED_BEFORE_UPGRADE = {6: Version(3, 5, 32), 7: Version(3, 6, 11)}
 """The release that all members must run before the first one is upgraded to this minor version.
 
 From upgrade_3_6.md ("all of your 3.5 members are updated to 3.5.32 or later", because removed members may come back
-otherwise, #20967) and upgrade_3_7.md.
+otherwise) and upgrade_3_7.md.
 """
 
 
@@ -82,26 +82,33 @@ def needs_snapshot(oldest: Version | None, target: Version) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Defect:
-    """A known issue of a minor version before the release `fixed`, with a link to etcd's own issue if there is one."""
+    """A known issue of a minor version before the release `fixed`. `source` is etcd's own report, if there is one."""
 
     fixed: Version
     what: str
+    source: str | None = None
 
+
+_ETCD = "https://github.com/etcd-io/etcd"
 
 DEFECTS = (
-    Defect(Version(3, 5, 3), "a member that is killed under load may end up with different data (#13766)"),
-    Defect(Version(3, 5, 5), "a cluster with one member may lose acknowledged writes (#14370)"),
     Defect(
-        Version(3, 5, 6), "a member that is killed during a defragmentation may end up with different data (#14685)"
+        Version(3, 5, 3), "a member that is killed under load may end up with different data", f"{_ETCD}/issues/13766"
+    ),
+    Defect(Version(3, 5, 5), "a cluster with one member may lose acknowledged writes", f"{_ETCD}/issues/14370"),
+    Defect(
+        Version(3, 5, 6),
+        "a member that is killed during a defragmentation may end up with different data",
+        f"{_ETCD}/pull/14685",
     ),
     Defect(Version(3, 5, 23), "a member that defragments while it receives a snapshot damages its data"),
     Defect(Version(3, 6, 5), "a member that defragments while it receives a snapshot damages its data"),
-    Defect(Version(3, 5, 26), "removed members may reappear after an upgrade to 3.6 (#20967)"),
-    Defect(Version(3, 6, 4), "a promoted member may fail to restart (#20387)"),
+    Defect(Version(3, 5, 26), "removed members may reappear after an upgrade to 3.6", f"{_ETCD}/issues/20967"),
+    Defect(Version(3, 6, 4), "a promoted member may fail to restart", f"{_ETCD}/pull/20387"),
     Defect(Version(3, 5, 28), "a member whose process was paused may return old data"),
     Defect(Version(3, 6, 9), "a member whose process was paused may return old data"),
 )
-"""Known issues that affect data, most serious first. From etcd's CHANGELOG and the linked issues."""
+"""Known issues that affect data, most serious first. From etcd's CHANGELOG and the linked reports."""
 
 
 def known_issue(version: Version) -> str | None:

@@ -50,6 +50,13 @@ def test_each_local_link_points_to_an_existing_file(document: Path) -> None:
     assert [link for link in local if not (document.parent / link).exists()] == []
 
 
+def test_the_readme_links_to_each_page():
+    """Runbooks and design decisions have an index of their own."""
+    pages = [page for page in ROOT.glob("docs/**/*.md") if page.parent.name not in {"adr", "runbooks"}]
+    readme = (ROOT / "README.md").read_text()
+    assert [page for page in pages if f"]({page.relative_to(ROOT)})" not in readme] == []
+
+
 @pytest.mark.parametrize("adr", sorted((ROOT / "docs" / "adr").glob("0*.md")), ids=lambda path: path.stem)
 def test_each_adr_is_in_the_index(adr: Path) -> None:
     assert f"({adr.name})" in (ROOT / "docs" / "adr" / "README.md").read_text()

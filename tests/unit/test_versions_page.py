@@ -9,16 +9,20 @@ from itertools import product
 import pytest
 
 from deploy import versions_page
-from etcd_operator.etcd.versions import NEWEST, Version, parse_version, upgrade_path_problem
+from e2e.cluster.versions import ETCD, KUBERNETES
+from etcd_operator.etcd.versions import NEWEST, Version, known_issue, parse_version, upgrade_path_problem
 from etcd_operator.plan.rules.upgrades import prepare_downgrade, set_version
 from tests.builders import MEMBERS, Stage, an_observation, reporting, with_record, with_spec
 from tests.unit.plan.decide import cluster_state
 
-ROWS = [
-    [cell.strip() for cell in line.strip("|").split("|")]
-    for line in versions_page.PAGE.read_text().splitlines()
-    if re.match(r"\| (From|3\.)", line) and line.count("|") == len(NEWEST) + 2
-]
+
+def table(heading):
+    """Return the lines of the table below a heading of the page, without its separator."""
+    section = versions_page.PAGE.read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+    return re.findall(r"^\| (?!---).*", section, re.MULTILINE)
+
+
+ROWS = [[cell.strip() for cell in line.strip("|").split("|")] for line in table("Upgrade paths")]
 TARGETS = [parse_version(cell.removeprefix("to ")) for cell in ROWS[0][1:]]
 
 
@@ -38,6 +42,20 @@ CELLS = [
 
 def test_the_page_is_up_to_date() -> None:
     assert versions_page.PAGE.read_text() == versions_page.rendered()
+
+
+def test_the_page_names_the_releases_that_the_operator_accepts_and_that_tests_run():
+    rows = [line.strip("| ").split(" | ") for line in table("etcd")[1:]]
+    assert {minor: tested for minor, _, tested in rows} == ETCD
+    for minor, accepted, _ in rows:
+        candidates = (parse_version(f"{minor}.{patch}") for patch in range(100))
+        assert releases(accepted) == [release for release in candidates if known_issue(release) is None]
+
+
+@pytest.mark.parametrize("page", ["README.md", "docs/install.md"])
+def test_the_docs_promise_only_tested_versions_of_kubernetes(page):
+    text = (versions_page.PAGE.parents[2] / page).read_text()
+    assert set(re.findall(r"\b1\.3\d\.\d+", text)) == set(KUBERNETES.values())
 
 
 def test_each_release_is_in_one_row_and_the_newest_ones_are_there() -> None:
