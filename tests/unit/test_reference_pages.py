@@ -24,24 +24,28 @@ def text_of(page):
     return (ROOT / "docs" / page).read_text()
 
 
-def rows_of(page, prefix):
+def rows_of(text, prefix):
     """Return the cells of the table rows whose first cell is code that begins with `prefix`, by that cell."""
-    lines = [line for line in text_of(page).splitlines() if line.startswith(f"| `{prefix}")]
+    lines = [line for line in text.splitlines() if line.startswith(f"| `{prefix}")]
     rows = ([cell.strip(" `") for cell in line.strip("|").split("|")] for line in lines)
     return {first: rest for first, *rest in rows}
 
 
-def test_each_metric_is_listed_with_its_type():
-    exported = {
-        family.name + ("_total" if family.type == "counter" else ""): family.type
-        for family in Metrics().registry.collect()
-    }
-    assert {name: cells[0] for name, cells in rows_of("reference/metrics.md", "etcd_operator_").items()} == exported
+def test_each_metric_is_listed_with_its_type_or_as_deprecated():
+    page, old_names = text_of("reference/metrics.md").split("## Deprecated names")
+    current = {}
+    for family in Metrics().registry.collect():
+        name = family.name + ("_total" if family.type == "counter" else "")
+        if family.documentation.startswith("Deprecated"):
+            assert f"| `{name}` |\n" in old_names
+        else:
+            current[name] = family.type
+    assert {name: cells[0] for name, cells in rows_of(page, "etcd_operator_").items()} == current
 
 
 def test_each_flag_is_listed_with_its_default():
     options = {option.opts[0]: option for option in typer.main.get_command(app).commands["run"].params}
-    listed = rows_of("reference/flags.md", "--")
+    listed = rows_of(text_of("reference/flags.md"), "--")
     assert listed.keys() == options.keys()
     for flag, option in options.items():
         assert listed[flag][0].startswith("required") == option.required, flag
@@ -49,9 +53,11 @@ def test_each_flag_is_listed_with_its_default():
 
 
 def test_each_label_and_annotation_is_listed():
-    source = "".join(path.read_text() for path in (ROOT / "etcd_operator").rglob("*.py"))
+    """Keys that only the first release wrote belong on the page on upgrades."""
+    modules = [path for path in (ROOT / "etcd_operator").rglob("*.py") if path.parent.name != "format1"]
+    source = "".join(path.read_text() for path in modules)
     used = {f"{GROUP}/{name}" for name in re.findall(rf'"(?:\{{GROUP\}}|{re.escape(GROUP)})/([a-z-]+)"', source)}
-    assert rows_of("reference/labels.md", "").keys() == (used - {CONTROLLER}) | cluster_labels(ORDERS).keys()
+    assert rows_of(text_of("reference/labels.md"), "").keys() == (used - {CONTROLLER}) | cluster_labels(ORDERS).keys()
 
 
 def test_each_key_that_is_not_copied_to_pods_is_listed():
@@ -60,7 +66,7 @@ def test_each_key_that_is_not_copied_to_pods_is_listed():
 
 def test_each_secret_is_listed_with_all_keys():
     names = {getattr(ORDERS, name) for name in dir(Identity) if name.endswith("_secret")}
-    assert rows_of("concepts/certificates.md", "orders").keys() == names
+    assert rows_of(text_of("concepts/certificates.md"), "orders").keys() == names
     keys = [key for name, key in vars(secret).items() if name.isupper() and isinstance(key, str)]
     assert [key for key in keys if f"`{key}`" not in text_of("concepts/certificates.md")] == []
 
