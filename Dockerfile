@@ -1,16 +1,21 @@
-# The operator's image. The build needs no network: `make image` puts the wheels next to this file. They are for the
-# Python of BASE, and are checked against constraints/runtime.txt. BASE can be any Debian with Python and venv.
-ARG BASE=python:3.13-slim
+# The operator's image, for amd64 and arm64: `docker build .` BASE can be any Debian with Python and venv.
+ARG BASE=python:3.13-slim-trixie
 
 FROM ${BASE} AS dependencies
-COPY wheels/dependencies /wheels
-# pip has its own environment, which isn't copied to the final image.
+# `--build-arg PIP_INDEX_URL=...` selects a mirror of PyPI. `make image` builds without a network: it sets PIP_NO_INDEX
+# and adds the folder wheels/. The brackets make that folder optional. Either way, pip checks the hashes.
+ARG PIP_INDEX_URL
+ARG PIP_NO_INDEX
+ENV PIP_FIND_LINKS=/wheels PIP_ONLY_BINARY=:all: PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
+COPY constraints/build.txt constraints/runtime.txt wheel[s] /wheels/
+# pip and the build backend have their own environment, which isn't copied to the final image.
 # Two thirds of the dependencies are generated code that is never imported: the models and API calls of Kubernetes, of
 # which kopf uses three, and the descriptions of all AWS services except S3 and STS.
 RUN python3 -m venv /pip \
+ && /pip/bin/pip install --require-hashes --requirement /wheels/build.txt \
  && python3 -m venv --without-pip /opt/etcd-operator \
- && /pip/bin/pip --python /opt/etcd-operator/bin/python install --no-index --no-deps --no-cache-dir --no-compile \
-      /wheels/*.whl \
+ && /pip/bin/pip --python /opt/etcd-operator/bin/python install --no-deps --no-compile \
+      --require-hashes --requirement /wheels/runtime.txt \
  && /pip/bin/pip --python /opt/etcd-operator/bin/python check \
  && cd /opt/etcd-operator/lib/python3*/site-packages \
  && find kubernetes/client kubernetes/aio/client -type f \( -path '*/api/*' -o -path '*/models/*' \) \
@@ -19,9 +24,12 @@ RUN python3 -m venv /pip \
  && python3 -m compileall -q .
 
 FROM dependencies AS project
-COPY wheels/project /wheels
-RUN /pip/bin/pip --python /opt/etcd-operator/bin/python install --no-index --no-deps --no-cache-dir \
-      --prefix /project /wheels/*.whl
+WORKDIR /source
+COPY LICENSE README.md pyproject.toml ./
+COPY backup/etcd_backup backup/etcd_backup
+COPY etcd_operator etcd_operator
+RUN /pip/bin/hatchling build --target wheel \
+ && /pip/bin/pip --python /opt/etcd-operator/bin/python install --no-index --no-deps --prefix /project dist/*.whl
 
 # The dependencies come first, so a change of the operator is a small layer.
 FROM ${BASE}

@@ -1,12 +1,14 @@
-"""Builds the operator's image. Its wheels are built here, and the Dockerfile only installs them."""
+"""Builds the operator's image. Its dependencies are downloaded here, with this machine's settings for pip."""
 
 import platform
+import re
 import shutil
 import sys
 import tempfile
 from pathlib import Path
 
 from docker.errors import BuildError
+from docker.utils import exclude_paths
 
 from e2e.cluster import bases, cache, engine, progress, versions
 from e2e.cluster.commands import run_logged
@@ -14,8 +16,7 @@ from e2e.cluster.errors import LocalClusterError
 
 REF = "localhost/etcd-operator:dev"
 CHECKOUT = Path(__file__).resolve().parents[2]
-CONSTRAINTS = Path("constraints", "runtime.txt")
-BASE = f"python:{versions.OPERATOR_PYTHON}-slim"
+BASE = f"python:{versions.OPERATOR_PYTHON}-slim-{versions.OPERATOR_DEBIAN}"
 BASE_PACKAGES = ("ca-certificates", "python3", "python3-venv")
 PIP = (sys.executable, "-m", "pip")
 # Minor versions of glibc, the C library. Debian 13 has 2.41, which also runs wheels for older versions.
@@ -34,20 +35,42 @@ def build(ref: str = REF, *, checkout: Path = CHECKOUT) -> str:
     Takes seconds if only the operator has changed. Raises LocalClusterError with the end of the output if it fails.
     """
     base = _base()
-    dependencies = _dependencies(checkout / CONSTRAINTS)
     with tempfile.TemporaryDirectory(dir=cache.folder("tmp")) as folder:
         context = Path(folder)
-        shutil.copy(checkout / "Dockerfile", context)
-        shutil.copytree(dependencies, context / "wheels" / "dependencies")
-        _project(checkout, context / "wheels" / "project")
+        if "wheels/project" in (checkout / "Dockerfile").read_text():
+            _fill_old_context(checkout, context)
+        else:
+            _fill_context(checkout, context)
         with progress.step(f"Building {ref}", usually=3):
             _build(context, base, ref)
     return ref
 
 
+def _fill_context(checkout: Path, context: Path) -> None:
+    """Copy what `docker build .` would send to the engine, and add the wheels that it would download."""
+    ignored = [line for line in (checkout / ".dockerignore").read_text().splitlines() if not line.startswith("#")]
+    for name in exclude_paths(str(checkout), ignored):
+        if (checkout / name).is_file():
+            (context / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(checkout / name, context / name)
+    for name in ("build.txt", "runtime.txt"):
+        shutil.copytree(wheels(checkout / "constraints" / name), context / "wheels", dirs_exist_ok=True)
+
+
+def _fill_old_context(checkout: Path, context: Path) -> None:
+    """Add what the Dockerfile of version 0.1.0 needs: it only installs wheels, also the operator's own."""
+    shutil.copy(checkout / "Dockerfile", context)
+    shutil.copytree(wheels(checkout / "constraints" / "runtime.txt"), context / "wheels" / "dependencies")
+    log, into = cache.log_file("wheel"), context / "wheels" / "project"
+    log.unlink(missing_ok=True)
+    with progress.step("Building the operator's wheel", usually=2):
+        run_logged([*PIP, "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir", into, checkout], log=log)
+
+
 def _build(context: Path, base: str, ref: str) -> None:
+    arguments = {"BASE": base, "PIP_NO_INDEX": "1"}
     try:
-        engine.client().images.build(path=str(context), tag=ref, buildargs={"BASE": base}, rm=True, forcerm=True)
+        engine.client().images.build(path=str(context), tag=ref, buildargs=arguments, rm=True, forcerm=True)
     except BuildError as error:
         lines = [str(entry["stream"]).rstrip() for entry in error.build_log if entry.get("stream", "").strip()]
         shown = "\n".join(f"    {line}" for line in lines[-15:])
@@ -65,29 +88,25 @@ def _base() -> str:
     return ref
 
 
-def _dependencies(constraints: Path) -> Path:
-    """Return a folder with the wheels that `constraints` pins, for the Python version of the image."""
-    machine = platform.machine()
-    platforms = [f"--platform=manylinux_2_{minor}_{machine}" for minor in C_LIBRARIES]
+def wheels(constraints: Path, *, machine: str = platform.machine()) -> Path:
+    """Return a folder with the wheels that `constraints` pins, for the image's Python on `x86_64` or `aarch64`.
 
+    Raises LocalClusterError if a package has no such wheel, or none with a pinned hash.
+    """
+    # pip doesn't derive the old name manylinux2014 from manylinux_2_17, and some wheels have only that one.
+    systems = (*(f"manylinux_2_{minor}" for minor in reversed(C_LIBRARIES)), "manylinux2014")
     choice = (
-        "--no-deps", "--require-hashes", "--requirement", constraints, "--only-binary=:all:", "--implementation=cp",
-        f"--python-version={versions.OPERATOR_PYTHON}", f"--platform=linux_{machine}",
+        "--no-deps", "--require-hashes", "--only-binary=:all:", "--implementation=cp",
+        f"--python-version={versions.OPERATOR_PYTHON}", *(f"--platform={system}_{machine}" for system in systems),
     )  # fmt: skip
+    # pip would compare these markers with the Python that runs it, and leave out packages that the image needs.
+    pins = re.sub(r"; python_full_version [^\\\n]*", "", constraints.read_text())
 
     def download(into: Path) -> None:
-        log = cache.log_file("wheels")
+        log = cache.log_file(f"wheels-{constraints.stem}-{machine}")
         log.unlink(missing_ok=True)
-        with progress.step("Downloading the operator's dependencies", usually=15):
-            run_logged([*PIP, "download", "--dest", into, *choice, *platforms], log=log)
+        (into / "pins.txt").write_text(pins)
+        with progress.step(f"Downloading the wheels of {constraints.name}", usually=10):
+            run_logged([*PIP, "download", "--dest", into, "--requirement", into / "pins.txt", *choice], log=log)
 
-    key = cache.digest(versions.OPERATOR_PYTHON, machine, repr(C_LIBRARIES), files=[constraints])
-    return cache.get_or_build("wheels", key, download)
-
-
-def _project(checkout: Path, into: Path) -> None:
-    into.mkdir(parents=True)
-    log = cache.log_file("wheel")
-    log.unlink(missing_ok=True)
-    with progress.step("Building the operator's wheel", usually=2):
-        run_logged([*PIP, "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir", into, checkout], log=log)
+    return cache.get_or_build("wheels", cache.digest(pins, *choice), download)

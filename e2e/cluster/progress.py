@@ -83,7 +83,7 @@ class PlainDisplay:
 
 
 def _choose() -> Display:
-    console = Console(file=sys.stderr)
+    console = Console(file=sys.stderr, emoji=False)  # the tag of an image can be the name of an emoji
     return LiveDisplay(console) if console.is_terminal else PlainDisplay(console)
 
 

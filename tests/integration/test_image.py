@@ -15,6 +15,14 @@ def image() -> str:
     return operator_image.build()
 
 
+@pytest.mark.parametrize("constraints", ["build.txt", "runtime.txt"])
+def test_all_pinned_packages_have_wheels_for_arm64(constraints):
+    folder = operator_image.wheels(operator_image.CHECKOUT / "constraints" / constraints, machine="aarch64")
+    processors = {wheel.stem.rpartition("-")[2].rpartition("_")[2] for wheel in folder.glob("*.whl")}
+    assert "any" in processors
+    assert processors <= {"any", "aarch64"}
+
+
 def test_the_image_is_small(image: str) -> None:
     assert engine.client().images.get(image).attrs["Size"] <= MAX_BYTES
 
