@@ -1,0 +1,90 @@
+# Runs `make test`. For a tag such as v1.2.3, it then publishes the image, the chart and install.yaml.
+name: CI
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        kubernetes: ["1.31", "1.34"]
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          fetch-depth: 0 # tests build the operators of earlier releases
+          persist-credentials: false
+      - uses: actions/setup-python@v6.0.0
+        with:
+          python-version: "3.11"
+      - uses: actions/setup-go@v6.0.0
+        with:
+          go-version: "1.26.8"
+          cache: false
+      # Only root can add the routes to the Pods of the local cluster.
+      - run: sudo env "PATH=$PATH" "KUBERNETES=${{ matrix.kubernetes }}" make test
+
+  publish:
+    if: github.ref_type == 'tag'
+    needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: write
+      packages: write
+    steps:
+      - uses: actions/checkout@v5.0.0
+        with:
+          persist-credentials: false
+      - name: Read the image's name from install.yaml, and compare its version with the tag
+        id: names
+        run: |
+          image=$(sed -n 's/^ *image: "\(.*\)"$/\1/p' deploy/install.yaml)
+          if [ "v${image##*:}" != "$GITHUB_REF_NAME" ]; then
+            echo "The tag is $GITHUB_REF_NAME, but deploy/install.yaml installs $image." >&2
+            exit 1
+          fi
+          {
+            echo "IMAGE=$image"
+            echo "REGISTRY=${image%%/*}"
+            echo "CHARTS=oci://${image%/*}/charts"
+          } >> "$GITHUB_ENV"
+      - name: Package the chart
+        run: |
+          make .venv/.ready
+          helm=$(.venv/bin/python -c 'from e2e.cluster import binaries; print(binaries.ensure("helm"))')
+          echo "HELM=$helm" >> "$GITHUB_ENV"
+          "$helm" package deploy/chart --destination dist
+      - uses: docker/setup-qemu-action@v3.6.0
+        with:
+          platforms: arm64
+      - uses: docker/setup-buildx-action@v3.11.1
+      - name: Log in to the registry
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          "$HELM" registry login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+      # The image comes first, because the chart and install.yaml refer to it.
+      - name: Publish the image
+        run: docker buildx build --platform linux/amd64,linux/arm64 --tag "$IMAGE" --push .
+      - name: Publish the chart
+        run: |
+          "$HELM" push "dist/etcd-operator-${GITHUB_REF_NAME#v}.tgz" "$CHARTS"
+      - name: Publish install.yaml
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes deploy/install.yaml dist/*.tgz
