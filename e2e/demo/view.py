@@ -35,19 +35,17 @@ class LiveView:
 
 
 class PlainView:
-    """Prints a line for each change, for logs."""
+    """Prints a line for each change of the plan, for logs."""
 
     def __init__(self, console: Console) -> None:
         self._console = console
-        self._shown: frozenset[str] = frozenset()
+        self._shown = ""
 
     def show(self, status: Json, *, seconds: float) -> None:
-        """Print the lines that weren't there the last time."""
-        present = tuple(lines(status))
-        for line in present:
-            if line not in self._shown:
-                self._console.print(f"{seconds:5.1f} s  {line}", markup=False, highlight=False, soft_wrap=True)
-        self._shown = frozenset(present)
+        """Print the plan if it differs from the last one."""
+        if "plan" in status and (line := _plan(status)) != self._shown:
+            self._console.print(f"{seconds:5.1f} s  {line}", markup=False, highlight=False, soft_wrap=True)
+            self._shown = line
 
 
 @contextmanager
@@ -72,19 +70,6 @@ def tables(status: Json, *, seconds: float) -> RenderableType:
         conditions.add_row(each["type"], Text(each["status"], style=colour), each["reason"], each["message"])
     title = Text(f"{status.get('phase', 'Waiting for the operator')}, {seconds:.1f} s", style="bold")
     return Group(title, "", members, "", Text(_plan(status)), "", conditions)
-
-
-def lines(status: Json) -> Iterator[str]:
-    """Yield the same status as lines of text, which don't change as long as they are true."""
-    for member in status.get("members", ()):
-        leads = "leader" if member.get("leader") else ""
-        place = f"on {member['node']}" if "node" in member else ""
-        words = (member["phase"], member.get("role", ""), leads, place, member.get("message", ""))
-        yield f"{member['name']}: {', '.join(word for word in words if word)}"
-    if "plan" in status:
-        yield _plan(status)
-    for each in status.get("conditions", ()):
-        yield f"{each['type']} is {each['status']}, {each['reason']}: {each['message']}"
 
 
 def _plan(status: Json) -> str:

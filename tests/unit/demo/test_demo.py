@@ -52,23 +52,18 @@ def test_the_demo_manifest_has_four_lines() -> None:
     assert yaml.safe_load(ORDERS.read_text())["spec"] == {"replicas": 3, "version": "3.6.16"}
 
 
-def test_a_log_shows_only_lines_that_are_new() -> None:
-    leader = {**MEMBER, "leader": True}
-    lines = plain(status(conditions=[]), status(conditions=[]), status(conditions=[], members=[leader]))
-    assert lines == [
-        "  0.0 s  orders-x7k2p: Healthy, Voter, on node-1",
+def test_a_log_has_one_line_for_each_change_of_the_plan():
+    waiting = {"action": "WaitForMember", "message": "orders-x7k2p is starting"}
+    assert plain(status(), status(plan=waiting), status(plan=waiting), status()) == [
         "  0.0 s  Plan: Stable, everything is as specified",
-        "  2.0 s  orders-x7k2p: Healthy, Voter, leader, on node-1",
+        "  1.0 s  Plan: WaitForMember, orders-x7k2p is starting",
+        "  3.0 s  Plan: Stable, everything is as specified",
     ]
 
 
-def test_a_log_repeats_a_line_that_becomes_true_again() -> None:
-    lines = plain(
-        *(status(members=[], conditions=[condition("HasQuorum", value)]) for value in ("True", "False", "True"))
-    )
-    assert [line.partition(",")[0].strip() for line in lines if "HasQuorum" in line] == [
-        "0.0 s  HasQuorum is True", "1.0 s  HasQuorum is False", "2.0 s  HasQuorum is True",
-    ]  # fmt: skip
+def test_a_log_omits_changes_of_members_and_conditions():
+    changed = status(members=[{**MEMBER, "leader": True}], conditions=[condition("HasQuorum", "False")])
+    assert plain(status(), changed) == plain(status())
 
 
 def test_a_terminal_shows_members_plan_and_conditions() -> None:
