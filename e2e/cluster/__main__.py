@@ -6,19 +6,31 @@ from typing import Annotated
 
 import typer
 
-from e2e.cluster import LocalClusterError, binaries, cache, current, engine, operator_image, progress
+from e2e.cluster import LocalClusterError, binaries, cache, current, engine, operator_image, progress, versions
 from e2e.cluster.local import LocalCluster, prepare
 from e2e.cluster.settings import Settings
-from e2e.cluster.versions import MINOR_VERSIONS
 
 app = typer.Typer(no_args_is_help=True, add_completion=False, pretty_exceptions_enable=False, help=__doc__)
 
 
+def _check_etcd(wanted: list[str]) -> list[str]:
+    try:
+        return [versions.etcd_release(version) for version in wanted]
+    except ValueError as error:
+        raise typer.BadParameter(str(error)) from error
+
+
+Etcd = Annotated[
+    list[str],
+    typer.Option(default_factory=lambda: ["3.6"], callback=_check_etcd, show_default="3.6", help="Can be repeated."),
+]
+
+
 @app.command()
-def up() -> None:
+def up(etcd: Etcd) -> None:
     """Start the cluster, or check the one that $KUBECONFIG names. Print the path of its kubeconfig."""
     cluster = current()
-    cluster.start()
+    cluster.start(etcd=etcd)
     _link_kubectl()
     print(cluster.kubeconfig)
 
@@ -36,9 +48,9 @@ def down(
 
 
 @app.command()
-def build() -> None:
+def build(etcd: Etcd) -> None:
     """Build all programs and images that the cluster needs. Starts a Docker engine if necessary, but no cluster."""
-    prepare(MINOR_VERSIONS)
+    prepare(etcd)
     _link_kubectl()
 
 
