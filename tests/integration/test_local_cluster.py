@@ -59,6 +59,21 @@ def test_starting_a_running_cluster_changes_nothing(cluster: LocalCluster) -> No
     assert cluster.kubectl("get", "nodes", "-ojsonpath={.items[*].metadata.uid}") == before
 
 
+def test_the_nodes_run_the_selected_kubernetes(cluster):
+    found = cluster.kubectl("get", "nodes", "-ojsonpath={.items[*].status.nodeInfo.kubeletVersion}")
+    assert found.split() == [f"v{versions.kubernetes()}"] * 3
+
+
+def test_a_cluster_with_another_kubernetes_is_neither_used_nor_deleted(cluster, monkeypatch):
+    running = versions.kubernetes()
+    other = next(release for release in versions.KUBERNETES.values() if release != running)
+    with monkeypatch.context() as changed:
+        changed.setenv("KUBERNETES", other)
+        with pytest.raises(LocalClusterError, match=f"runs Kubernetes {running}, but {other} is selected: run `make"):
+            cluster.start(etcd=[])
+    assert cluster.running()
+
+
 def test_each_node_has_its_own_zone_and_the_first_runs_the_control_plane(cluster: LocalCluster) -> None:
     shown = cluster.kubectl("get", "nodes", "-Ltopology.kubernetes.io/zone", "--no-headers").splitlines()
     assert [line.split()[-1] for line in shown] == ["a", "b", "c"]

@@ -28,6 +28,7 @@ from e2e.cluster import (
     current,
     firewall,
     node_files,
+    prebuilt,
     prerequisites,
     transfer,
     versions,
@@ -67,6 +68,33 @@ def test_each_go_module_requires_the_pinned_version(folder: str) -> None:
     module, version = REQUIRED[folder]
     text = (builds.MODULES / folder / "go.mod").read_text()
     assert re.findall(rf"^(?:require)?\s*{module} v(\S+)", text, re.MULTILINE) == [version]
+
+
+@pytest.mark.parametrize(("value", "release"), [("", "1.34.3"), ("1.31", "1.31.4"), ("1.31.4", "1.31.4")])
+def test_a_variable_selects_the_version_of_kubernetes(monkeypatch, value, release):
+    monkeypatch.setenv("KUBERNETES", value)
+    printed = subprocess.run([binaries.ensure("kube-apiserver"), "--version"], capture_output=True, check=True).stdout
+    assert printed.decode().split() == ["Kubernetes", f"v{release}"]
+
+
+@pytest.mark.parametrize("value", ["1.3", "1.31.0", "latest"])
+def test_the_error_for_an_unknown_version_of_kubernetes_lists_the_known_ones(monkeypatch, value):
+    monkeypatch.setenv("KUBERNETES", value)
+    with pytest.raises(LocalClusterError, match=rf"KUBERNETES={value} is not available: use 1\.31 or 1\.34"):
+        LocalCluster().start()
+
+
+def test_a_package_with_another_hash_is_not_installed(empty_cache, monkeypatch):
+    monkeypatch.setattr(prebuilt, "SHA256", dict.fromkeys(prebuilt.SHA256, "0" * 64))
+    with pytest.raises(LocalClusterError, match=r"its SHA-256 is \w{64}, but 0{64} is pinned"):
+        binaries.ensure("actionlint")
+    assert list((empty_cache / "programs").iterdir()) == []
+
+
+def test_a_processor_without_pinned_packages_is_reported(monkeypatch):
+    monkeypatch.setattr("platform.machine", lambda: "riscv64")
+    with pytest.raises(LocalClusterError, match=r"no build of kubernetes-helm .* is pinned for riscv64"):
+        binaries.ensure("helm")
 
 
 def test_an_etcd_version_can_be_a_minor_version_or_an_available_release() -> None:

@@ -1,6 +1,4 @@
-// The benchmarks' volumes: a claim is a folder on a node. It is held at the
-// Kubernetes modules of kubernetes/, newer than its own, so that a build from an
-// empty cache compiles them once.
+// The benchmarks' volumes: a claim is a folder on a node.
 module etcd-operator.dev/e2e/local-path-provisioner
 
 go 1.25.0
