@@ -336,7 +336,7 @@ class UnownedObject:
 class Cluster:
     """The EtcdCluster: its spec, and what the operator has saved to its status.
 
-    `last_nodes` are the nodes on which members ran last.
+    `last_nodes` are the nodes on which members ran last. `uses_format1` is only for the package format1.
     """
 
     meta: Meta
@@ -347,6 +347,7 @@ class Cluster:
     status: Json
     last_nodes: Mapping[str, str] = field(default_factory=dict)
     created: datetime | None = None
+    uses_format1: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,6 +10,7 @@ from etcd_operator.act.execute import Executor
 from etcd_operator.act.membership import MembershipExecutor
 from etcd_operator.api.backup import RestoreTests
 from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.format1 import cluster as format1
 from etcd_operator.observe.backups import Backups
 from etcd_operator.observe.cluster import observe
 from etcd_operator.observe.nodes import Nodes
@@ -83,19 +84,22 @@ class ClusterReconciler(Reconciler["Observation"]):
 
     def decide(self, observed: Observation, *, restricted: bool) -> Decision:
         """See `Reconciler.decide`. If `restricted`, only the steps of `plan.unsaved` are planned."""
-        entropy = self.entropy()
+        stored, observed, entropy = observed, format1.translated(observed), self.entropy()
         try:
             decision = plan(observed, start_check=self.start_check, entropy=entropy)
         except ConflictingPlansError as error:
             decision = _nothing(observed, error)
+        steps = repair(observed, start_check=self.start_check, entropy=entropy) if restricted else decision.steps
         self.memory.learn(observed)
         return Decision(
             meta=observed.cluster.meta,
-            saved=observed.cluster.status,
-            steps=repair(observed, start_check=self.start_check, entropy=entropy) if restricted else decision.steps,
+            saved=stored.cluster.status,
+            steps=format1.steps(stored, steps),
             blocked=decision.blocked,
             requeue_after=decision.requeue_after,
-            status=lambda blocked: document.build(observed, decision, blocked=blocked, memory=self.memory),
+            status=lambda blocked: format1.document(
+                stored, document.build(observed, decision, blocked=blocked, memory=self.memory)
+            ),
             notes=lambda blocked: events.notes(observed.cluster, decision, blocked, warnings(observed)),
         )
 

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import single_point_of_failure
+from etcd_operator.format1.read import may_have_data
 from etcd_operator.kube.errors import NotFound, Refused
 from etcd_operator.observation import Cause, Problem, Unknown, UnownedObject, places_of
 from etcd_operator.observe import parse
@@ -134,7 +135,8 @@ def _restores(body: Json) -> bool:
 def _data_since(kind: Kind, body: Json) -> datetime | None:
     """Return when a claim was created that keeps the data of a cluster. With an owner, Kubernetes deletes it."""
     about = body["metadata"]
-    keeps = kind is Kind.CLAIM and CLUSTER_ID in about.get("labels", {}) and not about.get("ownerReferences")
+    has_data = CLUSTER_ID in about.get("labels", {}) or may_have_data(body)
+    keeps = kind is Kind.CLAIM and has_data and not about.get("ownerReferences")
     return datetime.fromisoformat(about["creationTimestamp"]) if keeps and "deletionTimestamp" not in about else None
 
 

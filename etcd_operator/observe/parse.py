@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.cluster import ClusterSpec, Json
 from etcd_operator.api.times import duration
+from etcd_operator.format1 import read as format1
 from etcd_operator.observation import Backup, Budget, Cause, Claim, Cluster, Meta, Node, Pod, Problem, Secret, Service
 from etcd_operator.observe.corruption import corruption_reason
 from etcd_operator.observe.termination_message import exit_reason
@@ -85,11 +86,12 @@ def cluster(body: Json) -> Cluster:
         meta=meta(body),
         namespace=body["metadata"]["namespace"],
         generation=body["metadata"]["generation"],
-        spec=ClusterSpec.parse(body["spec"]),
-        record=read_record(status),
+        spec=ClusterSpec.parse(format1.spec(body["spec"])),
+        record=read_record(format1.record(status)),
         status=status,
         last_nodes={member["name"]: member["node"] for member in status.get("members", ()) if "node" in member},
         created=datetime.fromisoformat(body["metadata"]["creationTimestamp"]),
+        uses_format1=format1.is_used_by(body),
     )
 
 
@@ -213,6 +215,7 @@ def budget(body: Json) -> Budget:
 
 def pod(body: Json) -> Pod:
     """Return a member's Pod."""
+    body = format1.pod(body)
     identity, status = meta(body), body.get("status", {})
     conditions = _by_type(body)
     etcd = _container(status.get("containerStatuses", ()), ETCD_CONTAINER)

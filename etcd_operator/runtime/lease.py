@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Protocol
 import structlog
 
 from etcd_operator.api import GROUP
+from etcd_operator.format1.read import HIGHEST
 from etcd_operator.kube.errors import AlreadyExists, Conflict, KubeError, NotFound, Refused
 from etcd_operator.kube.port import Precondition
 from etcd_operator.resources.kinds import Kind
@@ -154,7 +155,7 @@ class Leadership:
     async def _write(self, lease: Json, spec: Json) -> None:
         meta = lease["metadata"]
         held = Precondition(meta["uid"], meta["resourceVersion"])
-        kept: Json = {"metadata": {"annotations": {LAST_KNOWN_REVISIONS: self._text()}}}
+        kept: Json = {"metadata": {"annotations": {LAST_KNOWN_REVISIONS: self._text(), HIGHEST: None}}}
         try:
             await self._kube.patch(Kind.LEASE, self._namespace, self._name, {"spec": spec} | kept, precondition=held)
         except Refused as error:
@@ -172,13 +173,13 @@ class Leadership:
         return text
 
     def _take_over(self, lease: Json) -> None:
-        text = (lease["metadata"].get("annotations") or {}).get(LAST_KNOWN_REVISIONS)
-        if text is None:
-            return
-        try:
-            self._lease_data.take_over(text)
-        except ValueError as error:
-            log.warning("an annotation of the Lease is ignored", annotation=LAST_KNOWN_REVISIONS, why=str(error))
+        annotations = lease["metadata"].get("annotations") or {}
+        for name in (LAST_KNOWN_REVISIONS, HIGHEST):
+            try:
+                if name in annotations:
+                    self._lease_data.take_over(annotations[name])
+            except ValueError as error:
+                log.warning("an annotation of the Lease is ignored", annotation=name, why=str(error))
 
     def _run_out(self, lease: Json) -> bool:
         """Return whether another replica's Lease has expired: unchanged for its whole duration on our clock."""

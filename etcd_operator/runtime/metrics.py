@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
+from etcd_operator.format1.metrics import DeprecatedMetrics
+
 if TYPE_CHECKING:
     from etcd_operator.resources.kinds import Kind
 
@@ -80,6 +82,8 @@ class Metrics:
         self.blocked = Gauge(
             "etcd_operator_cluster_blocked", "How many actions are blocked", _CLUSTER, registry=self.registry
         )
+        renamed = (self.leader, self.reconciles, self.reconcile_seconds, self.api_requests, self.failure_tolerance)
+        self.registry.register(DeprecatedMetrics(*renamed))
 
     def on_call(self, verb: str, kind: Kind, code: int) -> None:
         """Count a request to the API server."""

@@ -227,6 +227,7 @@ def _options(arguments: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument("--etcd", type=Path, default=Path("/usr/local/bin/etcd"), help="the program to start")
     asking = parser.add_argument_group("before a start on an empty data directory")
     asking.add_argument("--peers", type=_urls, default=(), help="url,…: peer URLs of other members to ask")
+    asking.add_argument("--ask", dest="peers", type=_urls, default=(), help="deprecated: use --peers")
     asking.add_argument("--wait", action="store_true", help="wait until they list this member, and as not started")
     asking.add_argument("--peer-url", help="the peer URL of this member")
     asking.add_argument("--cluster-id", type=_cluster_id, help="in hexadecimal; other clusters' responses are ignored")

@@ -66,6 +66,15 @@ spec:
                 volumes can't shrink: use the previous size or a larger one (status.largestVolume has the size of the
                 largest one)
             - rule: >-
+                !has(oldSelf.status) || has(oldSelf.status.largestVolume) || !has(oldSelf.status.storage) ||
+                !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) ||
+                quantity(string(self.spec.storage.size)).compareTo(quantity(string(oldSelf.spec.storage.size))) >= 0 ||
+                quantity(string(self.spec.storage.size)).compareTo(quantity(oldSelf.status.storage)) >= 0
+              fieldPath: .spec.storage.size
+              message: >-
+                volumes can't shrink: use the previous size or a larger one (status.storage has the size of the
+                largest one)
+            - rule: >-
                 !has(oldSelf.status) || !has(oldSelf.status.clusterID) ||
                 has(self.status) && has(self.status.clusterID) && self.status.clusterID == oldSelf.status.clusterID
               fieldPath: .status
@@ -106,12 +115,29 @@ spec:
                     the limit is below resources.requests.memory (512Mi by default): use a higher limit or a lower
                     request
                 - rule: >-
-                    (has(self.etcd.electionTimeoutMs) ? self.etcd.electionTimeoutMs : 1000) >=
-                    5 * (has(self.etcd.heartbeatIntervalMs) ? self.etcd.heartbeatIntervalMs : 100)
+                    (has(self.etcd.electionTimeoutMs) ? self.etcd.electionTimeoutMs :
+                    has(self.etcd.electionMs) ? self.etcd.electionMs : 1000) >=
+                    5 * (has(self.etcd.heartbeatIntervalMs) ? self.etcd.heartbeatIntervalMs :
+                    has(self.etcd.heartbeatMs) ? self.etcd.heartbeatMs : 100)
                   fieldPath: .etcd.electionTimeoutMs
                   message: >-
                     etcd doesn't start if the election timeout (default 1000) is less than five heartbeat intervals
                     (default 100): use at least five times etcd.heartbeatIntervalMs, preferably ten times
+                - rule: >-
+                    !has(self.storage.className) || !has(self.storage.storageClassName) ||
+                    self.storage.className == self.storage.storageClassName
+                  fieldPath: .storage.className
+                  message: "this is the deprecated name of storage.storageClassName, which has another value: remove it"
+                - rule: >-
+                    !has(self.etcd.heartbeatMs) || !has(self.etcd.heartbeatIntervalMs) ||
+                    self.etcd.heartbeatMs == self.etcd.heartbeatIntervalMs
+                  fieldPath: .etcd.heartbeatMs
+                  message: "this is the deprecated name of etcd.heartbeatIntervalMs, which has another value: remove it"
+                - rule: >-
+                    !has(self.etcd.electionMs) || !has(self.etcd.electionTimeoutMs) ||
+                    self.etcd.electionMs == self.etcd.electionTimeoutMs
+                  fieldPath: .etcd.electionMs
+                  message: "this is the deprecated name of etcd.electionTimeoutMs, which has another value: remove it"
                 - rule: >-
                     self.etcd.autoCompaction.mode != 'Periodic' || !has(self.etcd.autoCompaction.retention) ||
                     self.etcd.autoCompaction.retention.matches('^([0-9]+h)?([0-9]+m)?([0-9]+s)?$') &&
@@ -329,7 +355,9 @@ spec:
                       default: Expand
                       enum: [Expand, Replace]
                     whenDeleted:
-                      description: What happens to the volumes if the EtcdCluster is deleted.
+                      description: |-
+                        What happens to the volumes if the EtcdCluster is deleted. Retain has no effect while the
+                        deprecated onDelete is Delete.
                       type: string
                       default: Retain
                       enum: [Retain, Delete]
@@ -339,6 +367,19 @@ spec:
                         No member uses it again.
                       type: string
                       default: Delete
+                      enum: [Retain, Delete]
+                    className:
+                      description: "Deprecated: use storageClassName."
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                    onDelete:
+                      description: "Deprecated: use whenDeleted. Volumes are deleted if either field is Delete."
+                      type: string
+                      enum: [Retain, Delete]
+                    onScaleIn:
+                      description: "Deprecated: use whenScaled. Volumes are kept if either field is Retain."
+                      type: string
                       enum: [Retain, Delete]
                 resources:
                   description: |-
@@ -356,7 +397,7 @@ spec:
                           # Without a type, because 0.5 without quotes is neither an integer nor a string. Then lists,
                           # objects and booleans have to be excluded, too.
                           x-kubernetes-preserve-unknown-fields: true
-                          pattern: ^[0-9]{1,6}(\.[0-9]{1,3})?$|^[0-9]{1,9}m$
+                          pattern: '^\+?([0-9]{1,15}(\.[0-9]{0,15})?|\.[0-9]{1,15})([eE][+-]?[0-9]|[num])?$'
                           minimum: 0
                           not: {enum: [true, false]}
                           minItems: 1
@@ -377,7 +418,7 @@ spec:
                       properties:
                         cpu:
                           x-kubernetes-preserve-unknown-fields: true
-                          pattern: ^[0-9]{1,6}(\.[0-9]{1,3})?$|^[0-9]{1,9}m$
+                          pattern: '^\+?([0-9]{1,15}(\.[0-9]{0,15})?|\.[0-9]{1,15})([eE][+-]?[0-9]|[num])?$'
                           minimum: 0
                           not: {enum: [true, false]}
                           minItems: 1
@@ -608,6 +649,18 @@ spec:
                       description: |-
                         The time without a heartbeat after which a member starts an election, in milliseconds. Defaults
                         to 1000.
+                      type: integer
+                      format: int32
+                      minimum: 50
+                      maximum: 50000
+                    heartbeatMs:
+                      description: "Deprecated: use heartbeatIntervalMs."
+                      type: integer
+                      format: int32
+                      minimum: 10
+                      maximum: 10000
+                    electionMs:
+                      description: "Deprecated: use electionTimeoutMs."
                       type: integer
                       format: int32
                       minimum: 50
@@ -908,6 +961,29 @@ spec:
                     revision: {type: integer, format: int64}
                     member: {type: string}
                     at: {type: string, format: date-time}
+                onDelete: {type: string, description: "Deprecated: use whenDeleted."}
+                storage: {type: string, description: "Deprecated: use largestVolume."}
+                warning: {type: string, description: "Deprecated: use warnings."}
+                tuning:
+                  description: "Deprecated: use defaultedSettings."
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [setting]
+                  items:
+                    type: object
+                    required: [setting, value, reason]
+                    properties:
+                      setting: {type: string}
+                      value: {type: string}
+                      reason: {type: string}
+                lastSeen:
+                  description: "Deprecated: use lastKnownRevision."
+                  type: object
+                  required: [revision, member, at]
+                  properties:
+                    revision: {type: integer, format: int64}
+                    member: {type: string}
+                    at: {type: string, format: date-time}
                 restore:
                   description: The backup from which the cluster was restored.
                   type: object
@@ -944,7 +1020,7 @@ spec:
                 membership:
                   description: The members as the operator intends them. Saved before each step that depends on it.
                   type: object
-                  required: [voters]
+                  anyOf: [{required: [voters]}, {required: [members]}]
                   properties:
                     voters:
                       description: Voting members.
@@ -959,11 +1035,16 @@ spec:
                     removing:
                       description: The member that is being removed from etcd.
                       type: object
-                      required: [member, cause, message]
+                      required: [member, cause]
+                      anyOf: [{required: [message]}, {required: [reason]}]
                       properties:
                         member: {type: string}
-                        cause: {type: string, enum: [ScaleDown, DataLost, NodeLost, VolumeChange]}
+                        cause:
+                          description: ScaleIn and Volume are deprecated names of ScaleDown and VolumeChange.
+                          type: string
+                          enum: [ScaleDown, DataLost, NodeLost, VolumeChange, ScaleIn, Volume]
                         message: {type: string}
+                        reason: {type: string, description: "Deprecated: use message."}
                     targetVersion:
                       description: The etcd version for new Pods. It changes to spec.version when that is safe.
                       type: string
@@ -1009,6 +1090,46 @@ spec:
                         properties:
                           member: {type: string}
                           retainVolume: {type: boolean}
+                    members:
+                      description: "Deprecated: use voters."
+                      type: array
+                      x-kubernetes-list-type: set
+                      items: {type: string}
+                    version:
+                      description: "Deprecated: use targetVersion."
+                      type: string
+                      pattern: '^\d+\.\d+\.\d+$'
+                    formerVersion:
+                      description: "Deprecated: use previousVersion."
+                      type: string
+                      pattern: '^\d+\.\d+\.\d+$'
+                    oldestLog:
+                      description: "Deprecated: use oldestLogVersion."
+                      type: string
+                      pattern: '^\d+\.\d+\.\d+$'
+                    snapshots: {type: boolean, description: "Deprecated: use forceSnapshots."}
+                    suspects:
+                      description: "Deprecated: use volumeChecks."
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [member]
+                      items:
+                        type: object
+                        required: [member, podUID]
+                        properties:
+                          member: {type: string}
+                          podUID: {type: string}
+                    left:
+                      description: "Deprecated: use pendingCleanup."
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [member]
+                      items:
+                        type: object
+                        required: [member, keepClaim]
+                        properties:
+                          member: {type: string}
+                          keepClaim: {type: boolean}
                 members:
                   description: The state of each member.
                   type: array
@@ -1033,12 +1154,21 @@ spec:
                         properties:
                           revision: {type: integer, format: int64}
                           at: {type: string, format: date-time}
+                      reason: {type: string, description: "Deprecated: use message."}
+                      lastSeen:
+                        description: "Deprecated: use lastKnownRevision."
+                        type: object
+                        required: [revision, at]
+                        properties:
+                          revision: {type: integer, format: int64}
+                          at: {type: string, format: date-time}
                 plan:
                   description: What the operator is doing, or why it does nothing.
                   type: object
                   properties:
                     action: {type: string}
                     message: {type: string}
+                    reason: {type: string, description: "Deprecated: use message."}
                     since: {type: string, format: date-time}
                     blocked:
                       description: Actions that are necessary but can't be done, with the reason.
