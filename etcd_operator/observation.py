@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.reports import RestoreReports, RestoreTest, SavedBackup
 from etcd_operator.api.backup import BackupPhase
 
 if TYPE_CHECKING:
@@ -248,7 +249,7 @@ class RestorePod:
 
     meta: Meta
     spec_hash: str = ""
-    reports: Mapping[str, Json] = field(default_factory=dict)
+    reports: RestoreReports = field(default_factory=RestoreReports)
     error: str = ""
     ended: datetime | None = None
     succeeded: bool = False
@@ -262,8 +263,7 @@ class RestorePod:
     @property
     def error_reason(self) -> str:
         """The agent's error reason, such as NotFound; empty if it has reported no error."""
-        errors = (report.get("error", {}).get("reason", "") for report in self.reports.values())
-        return next(filter(None, errors), "")
+        return "" if self.reports.failure is None else self.reports.failure.reason
 
 
 @dataclass(frozen=True, slots=True)
@@ -286,8 +286,8 @@ class BackupJob:
     cluster_uid: str
     location: str = ""
     spec_hash: str = ""
-    manifest: Json | None = None
-    test: Json | None = None
+    manifest: SavedBackup | None = None
+    test: RestoreTest | None = None
     kept: str | None = None
     error: str = ""
     ended: bool = False

@@ -9,6 +9,7 @@ import pyrage
 
 from etcd_backup.errors import DamagedError, InputError
 from etcd_backup.pipeline import BLOCK, Blocks, Reader
+from etcd_operator.agent_api.errors import ErrorCode
 
 if sys.version_info >= (3, 14):
     from compression import zstd
@@ -84,7 +85,11 @@ def decrypt(source: Pipe[bytes], sink: Pipe[bytes], identities: Sequence[Any], r
         if failure := reader.failure or blocks.failure:
             raise failure from error
         if str(error) == _WRONG_IDENTITY and not _public_keys(identities) & set(recipients):
-            raise InputError("the backup is encrypted for other keys: name the right file with --identity") from error
+            raise InputError(
+                "the backup is encrypted for other keys",
+                "name the right file with --identity",
+                ErrorCode.WRONG_IDENTITY,
+            ) from error
         raise DamagedError(f"the stored object can't be decrypted: {error}") from error
     blocks.end()
 
@@ -125,7 +130,9 @@ def _public_keys(identities: Sequence[Any]) -> set[str]:
 def _parse_recipient(key: str) -> Any:
     if key.startswith("AGE-SECRET-KEY-"):
         raise InputError(
-            "--recipient got a private key. Treat that key as compromised, and pass the public one (age1…)"
+            "a recipient is a private key, which you should treat as compromised",
+            "pass the public one (age1…) to --recipient",
+            ErrorCode.WRONG_RECIPIENT,
         )
     try:
         return (pyrage.ssh if key.startswith("ssh-") else pyrage.x25519).Recipient.from_str(key)

@@ -54,7 +54,7 @@ class Console(AbstractContextManager["Console"]):
     ) -> None:
         if isinstance(error, BackupError):
             self.note(f"Error: {error}")
-            self._document["error"] = {"reason": error.reason, "message": str(error)}
+            self._document["error"] = error.to_json()
         if self._document:
             self._show_document()
         if isinstance(error, BackupError):

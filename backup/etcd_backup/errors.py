@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from etcd_operator.agent_api.errors import ErrorCode, ErrorReason
+
 
 class BackupError(Exception):
     """An expected failure: the message says what happened and what to do about it.
@@ -12,60 +14,69 @@ class BackupError(Exception):
     """
 
     exit_code: ClassVar[int]
-    reason: ClassVar[str]
+    reason: ClassVar[ErrorReason]
+
+    def __init__(self, cause: str, remedy: str = "", code: ErrorCode | None = None) -> None:
+        super().__init__(f"{cause}: {remedy}" if remedy else cause)
+        self.cause, self.code = cause, code
+
+    def to_json(self) -> dict[str, str]:
+        """Return the error for programs. With a `code`, they can replace the remedy, which names options."""
+        coded = {} if self.code is None else {"code": self.code, "cause": self.cause}
+        return {"reason": self.reason, "message": str(self), **coded}
 
 
 class InputError(BackupError):
     """An option or a file that can't be used."""
 
     exit_code = 2
-    reason = "InvalidInput"
+    reason = ErrorReason.INVALID_INPUT
 
 
 class EtcdError(BackupError):
     """No member of etcd gave a complete snapshot."""
 
     exit_code = 3
-    reason = "EtcdUnavailable"
+    reason = ErrorReason.ETCD_UNAVAILABLE
 
 
 class StoreError(BackupError):
     """The store couldn't be asked or refused the request. This says nothing about which backups exist."""
 
     exit_code = 4
-    reason = "StoreUnavailable"
+    reason = ErrorReason.STORE_UNAVAILABLE
 
 
 class NotFoundError(BackupError):
     """The store has answered that there is no such backup."""
 
     exit_code = 5
-    reason = "NotFound"
+    reason = ErrorReason.NOT_FOUND
 
 
 class DamagedError(BackupError):
     """The backup can't be restored: its content is not what was saved."""
 
     exit_code = 6
-    reason = "Damaged"
+    reason = ErrorReason.DAMAGED
 
 
 class RefusedError(BackupError):
     """The request is ambiguous or would remove the last tested backup; nothing was changed."""
 
     exit_code = 7
-    reason = "Refused"
+    reason = ErrorReason.REFUSED
 
 
 class UntestedError(BackupError):
     """The backup is in the store, but this process can't test it."""
 
     exit_code = 9
-    reason = "Untested"
+    reason = ErrorReason.UNTESTED
 
 
 class LocalError(BackupError):
     """This machine can't do it: no space, or a program is missing. This says nothing about the backup."""
 
     exit_code = 8
-    reason = "LocalFailure"
+    reason = ErrorReason.LOCAL_FAILURE

@@ -5,12 +5,13 @@ from __future__ import annotations
 import os
 import re
 from http import HTTPStatus
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import urlsplit
 
 from botocore.exceptions import ClientError, ConnectTimeoutError, EndpointConnectionError, SSLError
 
 from etcd_backup.errors import StoreError
+from etcd_operator.agent_api.errors import ErrorCode
 
 if TYPE_CHECKING:
     from etcd_backup.location import Location
@@ -19,32 +20,61 @@ _TRANSIENT = frozenset({408, 409, 425, 429, 500, 502, 503, 504})
 # The store got another content than was sent, or waited too long for it: both come with HTTP 400.
 _TRANSIENT_CODES = frozenset({"BadDigest", "IncompleteBody", "RequestTimeout", "XAmzContentSHA256Mismatch"})
 
-_WRONG_KEY = (
-    "it doesn't know the access key: check AWS_ACCESS_KEY_ID, AWS_SESSION_TOKEN if you use one, "
-    "and whether --s3-endpoint is the store to which they belong"
+
+class _Explanation(NamedTuple):
+    cause: str
+    remedy: str = ""
+    code: ErrorCode | None = None
+
+    def after(self, introduction: str) -> StoreError:
+        return StoreError(f"{introduction}: {self.cause}", self.remedy, self.code)
+
+
+_WRONG_KEY = _Explanation(
+    "it doesn't know the access key",
+    "check AWS_ACCESS_KEY_ID, AWS_SESSION_TOKEN if you use one, and whether --s3-endpoint is the store to which they "
+    "belong",
+    ErrorCode.WRONG_ACCESS_KEY,
 )
-# Remedies for S3's error codes. Other codes are reported as they are.
-_REMEDIES = {
-    "NoSuchBucket": "there is no such bucket: create it, or correct --store",
-    "InvalidBucketName": "a bucket can't have this name: correct --store",
-    "NoSuchKey": "it takes a part of --s3-endpoint for the bucket: use the address only, without the bucket",
+_OTHER_REGION = "the bucket is in another region"
+# By S3's error codes. Other codes are reported as they are.
+_REFUSALS = {
+    "NoSuchBucket": _Explanation("there is no such bucket", "create it, or correct --store", ErrorCode.WRONG_BUCKET),
+    "InvalidBucketName": _Explanation("a bucket can't have this name", "correct --store", ErrorCode.WRONG_BUCKET),
+    "NoSuchKey": _Explanation(
+        "it takes a part of its address for the bucket",
+        "set --s3-endpoint to the address only, without the bucket",
+        ErrorCode.WRONG_ENDPOINT,
+    ),
     "InvalidAccessKeyId": _WRONG_KEY,
     "XAdminUserNotFound": _WRONG_KEY,  # versitygw
-    "SignatureDoesNotMatch": "the secret key doesn't belong to the access key: check AWS_SECRET_ACCESS_KEY",
-    "ExpiredToken": "the session token has expired: get new credentials",
-    "InvalidToken": "the session token is not valid: check AWS_SESSION_TOKEN",
-    "RequestTimeTooSkewed": "this machine's clock differs too much from the store's: set it right",
-    "AuthorizationHeaderMalformed": "the bucket is in another region: correct --s3-region",
-    "PermanentRedirect": "the bucket is in another region: correct --s3-region or --s3-endpoint",
-    "AccessDenied": "the credentials don't allow this: see the permissions in docs/reference/etcd-backup.md",
+    "SignatureDoesNotMatch": _Explanation(
+        "the secret key doesn't belong to the access key", "check AWS_SECRET_ACCESS_KEY", ErrorCode.WRONG_SECRET_KEY
+    ),
+    "ExpiredToken": _Explanation("the session token has expired", "get new credentials"),
+    "InvalidToken": _Explanation(
+        "the session token is not valid", "check AWS_SESSION_TOKEN", ErrorCode.WRONG_SESSION_TOKEN
+    ),
+    "RequestTimeTooSkewed": _Explanation("this machine's clock differs too much from the store's", "set it right"),
+    "AuthorizationHeaderMalformed": _Explanation(_OTHER_REGION, "correct --s3-region", ErrorCode.WRONG_REGION),
+    "PermanentRedirect": _Explanation(_OTHER_REGION, "correct --s3-region or --s3-endpoint", ErrorCode.WRONG_REGION),
+    "AccessDenied": _Explanation(
+        "the credentials don't allow this", "see the permissions in docs/reference/etcd-backup.md"
+    ),
 }
 # What OpenSSL says, in this order.
 _TLS = {
-    "has expired": "its certificate has expired, or this machine's clock is wrong",
-    "not yet valid": "its certificate isn't valid yet: this machine's clock is probably wrong",
-    "mismatch|doesn't match": "its certificate is for another name: correct --s3-endpoint",
-    "CERTIFICATE_VERIFY_FAILED": "its certificate isn't trusted: name its CA with --s3-ca",
-    "WRONG_VERSION_NUMBER|RECORD_LAYER_FAILURE": "it doesn't speak TLS: correct --s3-endpoint, perhaps to http://",
+    "has expired": _Explanation("its certificate has expired, or this machine's clock is wrong"),
+    "not yet valid": _Explanation("its certificate isn't valid yet: this machine's clock is probably wrong"),
+    "mismatch|doesn't match": _Explanation(
+        "its certificate is for another name", "correct --s3-endpoint", ErrorCode.WRONG_ENDPOINT
+    ),
+    "CERTIFICATE_VERIFY_FAILED": _Explanation(
+        "its certificate isn't trusted", "name its CA with --s3-ca", ErrorCode.WRONG_STORE_CA
+    ),
+    "WRONG_VERSION_NUMBER|RECORD_LAYER_FAILURE": _Explanation(
+        "it doesn't speak TLS", "correct --s3-endpoint, perhaps to http://", ErrorCode.WRONG_ENDPOINT
+    ),
 }
 
 
@@ -76,12 +106,11 @@ def refusal(location: Location, operation: str, error: ClientError) -> StoreErro
             f"{location}: the role {os.environ.get('AWS_ROLE_ARN')} was refused ({text}). Check AWS_ROLE_ARN, and that "
             "the role's trust policy allows the owner of the token in AWS_WEB_IDENTITY_TOKEN_FILE"
         )
-    cause = _REMEDIES.get(code, text)
+    explanation = _REFUSALS.get(code, _Explanation(text))
     if code.isdecimal():  # an answer without S3's XML
-        cause = (
-            _REMEDIES["AccessDenied"] if status == HTTPStatus.FORBIDDEN else f"{text}. Is --s3-endpoint an S3 store?"
-        )
-    return StoreError(f"{location} refused {_action(operation)} (HTTP {status}): {cause}")
+        other = _Explanation(text, "check that --s3-endpoint is an S3 store", ErrorCode.WRONG_ENDPOINT)
+        explanation = _REFUSALS["AccessDenied"] if status == HTTPStatus.FORBIDDEN else other
+    return explanation.after(f"{location} refused {_action(operation)} (HTTP {status})")
 
 
 def silence(location: Location, operation: str, error: Exception) -> StoreError:
@@ -91,25 +120,27 @@ def silence(location: Location, operation: str, error: Exception) -> StoreError:
     if _has_invalid_header(error):  # its message quotes the credentials
         return StoreError(f"{location}: the credentials contain a line break: write them without one")
     if (problem := _tls_problem(error)) is not None:
-        return StoreError(f"{_address(error)}: {problem}")
+        return problem.after(_address(error))
     address = _address(error)
     if isinstance(error, (EndpointConnectionError, ConnectTimeoutError)):
-        return StoreError(f"{location}: {address} can't be reached: {_remedy_for(address, location)}, and the network")
+        remedy, code = _remedy_for(address, location)
+        return StoreError(f"{location}: {address} can't be reached", f"{remedy}, and the network", code)
     return StoreError(
-        f"{location} gave no complete answer to {_action(operation)}: {str(error).rstrip('.')}. Try again; "
-        "if it never answers, check --s3-endpoint"
+        f"{location} gave no complete answer to {_action(operation)}: {str(error).rstrip('.')}",
+        "try again; if it never answers, check --s3-endpoint",
+        ErrorCode.WRONG_ENDPOINT,
     )
 
 
-def _remedy_for(address: str, location: Location) -> str:
+def _remedy_for(address: str, location: Location) -> tuple[str, ErrorCode | None]:
     """What to check if an address doesn't respond."""
     if address == os.environ.get("AWS_ENDPOINT_URL_STS", "").rstrip("/") != (location.endpoint_url or "").rstrip("/"):
-        return "check AWS_ENDPOINT_URL_STS"
+        return "check AWS_ENDPOINT_URL_STS", None
     if location.endpoint_url is None:
-        return "name a store that isn't AWS with --s3-endpoint, or check --s3-region"
+        return "name a store that isn't AWS with --s3-endpoint, or check --s3-region", ErrorCode.WRONG_REGION
     if location.path_style is False:
-        return "try --s3-path-style, or check --s3-endpoint"
-    return "check --s3-endpoint"
+        return "try --s3-path-style, or check --s3-endpoint", ErrorCode.WRONG_ADDRESSING
+    return "check --s3-endpoint", ErrorCode.WRONG_ENDPOINT
 
 
 def _action(operation: str) -> str:
@@ -121,7 +152,7 @@ def _address(error: Exception) -> str:
     return f"{url.scheme}://{url.netloc}"
 
 
-def _tls_problem(error: Exception) -> str | None:
+def _tls_problem(error: Exception) -> _Explanation | None:
     if not isinstance(error, SSLError):
         return None
     return next((remedy for pattern, remedy in _TLS.items() if re.search(pattern, str(error))), None)

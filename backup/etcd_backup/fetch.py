@@ -20,6 +20,7 @@ from etcd_backup.layout import is_encrypted
 from etcd_backup.pipeline import Pipeline, StalledError
 from etcd_backup.snapshot import HashCheck
 from etcd_backup.transfer import start_download
+from etcd_operator.agent_api.errors import ErrorCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -45,7 +46,9 @@ def fetch(
     Raises DamagedError if the stored data isn't what was saved, and LocalError if `target` can't be written.
     """
     if is_encrypted(manifest.data.file) and not identities:
-        raise InputError(f"{manifest.path} is encrypted: name the private key's file with --identity")
+        raise InputError(
+            f"{manifest.path} is encrypted", "name the private key's file with --identity", ErrorCode.WRONG_IDENTITY
+        )
     pipeline = Pipeline(stall=_STALL, deadline=time.monotonic() + timeout)
     with _new_file(target, manifest.snapshot.size) as file:
         source = start_download(pipeline, store, manifest.path.key(manifest.data.file), manifest.data.size)

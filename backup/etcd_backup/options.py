@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 from etcd_backup.errors import InputError
 from etcd_backup.layout import checked_path
 from etcd_backup.location import Location
+from etcd_operator.agent_api.errors import ErrorCode
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -139,7 +140,8 @@ def _check_ca(file: Path) -> None:
     try:
         ssl.create_default_context(cafile=file)
     except OSError as error:  # SSLError is one
-        raise InputError(f"--s3-ca {file} can't be used: it must be a file with certificates in PEM form") from error
+        cause = f"the store's CA {file} can't be used: it must be a file with certificates in PEM form"
+        raise InputError(cause, "correct --s3-ca", ErrorCode.WRONG_STORE_CA) from error
 
 
 def _read(file: Path | None, option: str) -> bytes | None:

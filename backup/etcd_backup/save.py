@@ -17,6 +17,7 @@ from etcd_backup.manifest import DataObject, Manifest, Snapshot, Source, encode,
 from etcd_backup.pipeline import Pipeline, StalledError
 from etcd_backup.snapshot import HashCheck
 from etcd_backup.transfer import Upload
+from etcd_operator.agent_api.errors import ErrorCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -98,7 +99,11 @@ def _existing(store: Store, path: BackupPath) -> Saved | None:
     manifest = read_manifest(content, path)
     data = store.stat(path.key(manifest.data.file))
     if data is None or data.size != manifest.data.size:
-        raise DamagedError(f"{path} exists, but its data is missing or cut off: delete it, or choose another --name")
+        raise DamagedError(
+            f"{path} exists, but its data is missing or cut off",
+            "delete it, or choose another --name",
+            ErrorCode.NAME_TAKEN,
+        )
     return Saved(manifest, created=False)
 
 
@@ -107,7 +112,11 @@ def _required(found: Saved, request: Request) -> Saved:
     manifest = found.manifest
     if request.request_id in (None, manifest.request_id):
         return found
-    raise RefusedError(f"{manifest.path} exists already, from {write_time(manifest.created)}: choose another --name")
+    raise RefusedError(
+        f"{manifest.path} exists already, from {write_time(manifest.created)}",
+        "choose another --name",
+        ErrorCode.NAME_TAKEN,
+    )
 
 
 @dataclass(slots=True)

@@ -34,6 +34,7 @@ from etcd_backup.client import new_client
 from etcd_backup.errors import DamagedError, StoreError
 from etcd_backup.explain import code_of, may_pass, refusal, silence, status_of
 from etcd_backup.pipeline import BLOCK
+from etcd_operator.agent_api.errors import ErrorCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -102,8 +103,9 @@ class Store:
             page = self._ask("list_objects_v2", Prefix=prefix, **token)
             if "Name" not in page:  # another kind of answer, which botocore reads as an empty listing
                 raise StoreError(
-                    f"{self.location} answered with something else than a listing of the bucket: check --s3-endpoint, "
-                    "and try --s3-path-style"
+                    f"{self.location} answered with something else than a listing of the bucket",
+                    "check --s3-endpoint, and try --s3-path-style",
+                    ErrorCode.WRONG_ADDRESSING,
                 )
             contents = page.get("Contents", ())
             if page.get("KeyCount", 0) > len(contents):
@@ -318,8 +320,9 @@ class Store:
                     raise
             except (NoCredentialsError, PartialCredentialsError) as error:
                 raise StoreError(
-                    "there are no credentials for the store: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
-                    "or another source that AWS's tools read"
+                    "there are no credentials for the store",
+                    "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or another source that AWS's tools read",
+                    ErrorCode.NO_CREDENTIALS,
                 ) from error
             except _SILENCE as error:
                 check()

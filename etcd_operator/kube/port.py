@@ -22,7 +22,8 @@ class Precondition:
 class Kube(Protocol):
     """The operations on Kubernetes that the operator needs.
 
-    Objects are decoded JSON. All methods raise the errors in `kube.errors`.
+    Objects are decoded JSON. All methods raise the errors in `kube.errors`. Steps are planned from these reads alone: a
+    watch may wake a worker, but never justifies a step.
     """
 
     async def get(self, kind: Kind, namespace: str | None, name: str) -> Json:

@@ -3,33 +3,39 @@
 from __future__ import annotations
 
 import json
-import re
 from typing import TYPE_CHECKING, Any
 
+from etcd_operator.agent_api.errors import ErrorCode
+from etcd_operator.agent_api.reports import Failure, read
 from etcd_operator.observe.termination_message import exit_reason
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
 
-_FIELDS = {
-    "set AWS_ACCESS_KEY_ID .*": "set credentialsSecretName or serviceAccountName of the EtcdBackupStore",
-    "check (AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN))": r"check \1 in the Secret of credentialsSecretName",
-    "--s3-path-style": "s3.forcePathStyle of the EtcdBackupStore",
-    "choose another --name": "create an EtcdBackup with another name",
-    "--store": "s3.bucket of the EtcdBackupStore",
-    "--s3-endpoint": "s3.endpoint of the EtcdBackupStore",
-    "--s3-region": "s3.region of the EtcdBackupStore",
-    "--s3-ca": "caSecretName of the EtcdBackupStore",
-    "--recipient": "encryption.recipients of the EtcdBackupStore",
-    "--identity": "spec.bootstrap.restore.identitySecretName",
+_STORE = "of the EtcdBackupStore"
+_SECRET = "in the Secret of credentialsSecretName"  # noqa: S105
+
+REMEDIES: dict[str, str] = {
+    ErrorCode.WRONG_BUCKET: f"create the bucket, or correct s3.bucket {_STORE}",
+    ErrorCode.WRONG_ENDPOINT: f"check s3.endpoint {_STORE}",
+    ErrorCode.WRONG_REGION: f"check s3.region and s3.endpoint {_STORE}",
+    ErrorCode.WRONG_ADDRESSING: f"check s3.endpoint and s3.forcePathStyle {_STORE}",
+    ErrorCode.WRONG_STORE_CA: f"name a Secret with its CA in caSecretName {_STORE}",
+    ErrorCode.NO_CREDENTIALS: f"set credentialsSecretName or serviceAccountName {_STORE}",
+    ErrorCode.WRONG_ACCESS_KEY: f"check AWS_ACCESS_KEY_ID {_SECRET}, and s3.endpoint {_STORE}",
+    ErrorCode.WRONG_SECRET_KEY: f"check AWS_SECRET_ACCESS_KEY {_SECRET}",
+    ErrorCode.WRONG_SESSION_TOKEN: f"check AWS_SESSION_TOKEN {_SECRET}",
+    ErrorCode.WRONG_RECIPIENT: f"put public keys (age1…) into encryption.recipients {_STORE}",
+    ErrorCode.WRONG_IDENTITY: "name a Secret with its private key in identitySecretName",
+    ErrorCode.NAME_TAKEN: "create an EtcdBackup with another name",
 }
+"""What to do about each error code, with the fields from which the operator sets the agent's options."""
 
 
-def in_fields(message: str) -> str:
-    """Replace options of the agent by the fields from which the operator sets them."""
-    for option, name in _FIELDS.items():
-        message = re.sub(rf"{option}(?![-\w])", name, message)
-    return message
+def _explained(failure: Failure | None) -> str:
+    if failure is None:
+        return ""
+    return f"{failure.cause}: {REMEDIES[failure.code]}" if failure.code in REMEDIES else failure.message
 
 
 def report_of(over: Json) -> Json:
@@ -46,8 +52,8 @@ def container_error(container: Json) -> str:
     state, name = container.get("state", {}), container["name"]
     over, reason = state.get("terminated", {}), state.get("waiting", {}).get("reason")
     if over.get("exitCode"):
-        message = report_of(over).get("error", {}).get("message") or exit_reason(over.get("message", ""))
-        return str(message) or f"{name}: {over.get('reason', 'Error')} (exit code {over['exitCode']})"
+        message = _explained(read(Failure.parse, report_of(over))) or exit_reason(over.get("message", ""))
+        return message or f"{name}: {over.get('reason', 'Error')} (exit code {over['exitCode']})"
     if reason in {None, "PodInitializing", "ContainerCreating"}:
         return ""
     return f"{name}: {reason}: {state['waiting'].get('message', '')}"

@@ -7,15 +7,18 @@ from typing import TYPE_CHECKING
 
 import aiohttp
 
+from etcd_operator.agent_api.reports import Failure, FoundBackup, Published, RestoreReports, Snapshot, read
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.kube.errors import NotFound, Refused
 from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
 from etcd_operator.observe import parse
-from etcd_operator.observe.containers import container_error, in_fields, report_of, unscheduled
+from etcd_operator.observe.containers import container_error, report_of, unscheduled
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, PROGRESS_PORT, PUBLISH, RESTORE, SPEC_HASH
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from etcd_operator.api.cluster import Json
     from etcd_operator.kube.port import Kube
     from etcd_operator.observation import Cluster
@@ -43,8 +46,8 @@ def parse_restore_pod(body: Json) -> RestorePod:
     return RestorePod(
         meta=identity,
         spec_hash=identity.annotations.get(SPEC_HASH, ""),
-        reports={name: report_of(end) for name, end in over.items()},
-        error=in_fields(container_error(own[failed[0]])) if failed else words,
+        reports=restore_reports({name: report_of(end) for name, end in over.items()}),
+        error=container_error(own[failed[0]]) if failed else words,
         ended=_last_end(body, over) if done else None,
         succeeded=done and not (failed or evicted),
         problem=None if done else _problem(status, own),
@@ -52,6 +55,16 @@ def parse_restore_pod(body: Json) -> RestorePod:
         ends_by=datetime.fromisoformat(ends_by) if ends_by else None,
         node=body["spec"].get("nodeName"),
         failed_container=failed[0] if failed else None,
+    )
+
+
+def restore_reports(documents: Mapping[str, Json]) -> RestoreReports:
+    """Return what the containers have reported, given their termination messages by container name."""
+    return RestoreReports(
+        found=read(FoundBackup.parse, documents.get(FIND)),
+        snapshot=read(Snapshot.parse, documents.get(FETCH)),
+        published=read(Published.parse, documents.get(PUBLISH)),
+        failure=next(filter(None, (read(Failure.parse, each) for each in documents.values())), None),
     )
 
 

@@ -8,7 +8,7 @@ CONDITIONS = mutations(
     "plan/facts/restore.py",
     (
         "only the answer that there is no backup allows an empty start",
-        "return recent and found.error_reason == NOT_FOUND and is_current(state, found)",
+        "return recent and found.error_reason == ErrorReason.NOT_FOUND and is_current(state, found)",
         "return recent and is_current(state, found)",
     ),
     (
@@ -23,8 +23,8 @@ CONDITIONS = mutations(
     ),
     (
         "an answer about another path allows no empty start",
-        "found.error_reason == NOT_FOUND and is_current(state, found)",
-        "found.error_reason == NOT_FOUND",
+        "found.error_reason == ErrorReason.NOT_FOUND and is_current(state, found)",
+        "found.error_reason == ErrorReason.NOT_FOUND",
     ),
     (
         "a cluster starts empty only if the spec allows it",
@@ -33,13 +33,13 @@ CONDITIONS = mutations(
     ),
     (
         "corrupt data needs the user's consent",
-        'if CORRUPT in snapshot.get("alarms", ()) and not settings.accept_corrupt:',
+        "if CORRUPT in snapshot.alarms and not settings.accept_corrupt:",
         "if not snapshot and not settings.accept_corrupt:",
     ),
     (
         "etcd doesn't start on data that the operator could not manage",
-        'if snapshot.get("authentication") and state.spec.tls.client is not ClientTLS.MUTUAL:',
-        'if snapshot.get("authentication") and not recorded:',
+        "if snapshot.authentication and state.spec.tls.client is not ClientTLS.MUTUAL:",
+        "if snapshot.authentication and not recorded:",
     ),
     (
         "an older etcd doesn't start on newer data",
@@ -73,7 +73,7 @@ STEPS = mutations(
     ),
     (
         "etcd doesn't start on data of an earlier attempt",
-        'if pod is not None and pod.reports.get(PUBLISH, {}).get("earlier"):',
+        "if pod is not None and _has_earlier_data(pod):",
         "if False:",
     ),
     (

@@ -509,7 +509,7 @@ FAULTS = (
     Fault(
         "a store that can't be reached counts as empty",
         backup_facts,
-        "return recent and found.error_reason == NOT_FOUND and is_current(state, found)",
+        "return recent and found.error_reason == ErrorReason.NOT_FOUND and is_current(state, found)",
         "return recent and is_current(state, found)",
         scenario_titled("a store that can't be reached never counts as empty"),
         "I9: acknowledged writes are lost",

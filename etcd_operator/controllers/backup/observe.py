@@ -7,13 +7,14 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.reports import RestoreTest, SavedBackup, kept_backups, read
 from etcd_operator.api.backup import BackupSpec, StoreSpec
 from etcd_operator.kube.errors import NotFound
 from etcd_operator.kube.port import Json
 from etcd_operator.observation import BackupJob, BackupObservation
 from etcd_operator.observe import parse
 from etcd_operator.observe.backups import backups_of
-from etcd_operator.observe.containers import container_error, in_fields, report_of, unscheduled
+from etcd_operator.observe.containers import container_error, report_of, unscheduled
 from etcd_operator.resources.backup_job import (
     BACKUP,
     BACKUP_OF,
@@ -122,8 +123,8 @@ def parse_job(job: Json, pods: Sequence[Json]) -> BackupJob:
     The Job has ended when its last container has, even if an injected container continues.
     """
     end, reports, errors, ended = _end(job), dict[str, Json](), dict[str, str](), False
-    unrestorable: Json | None = None
-    crashed: Json | None = None
+    unrestorable: RestoreTest | None = None
+    crashed: RestoreTest | None = None
     for pod in sorted(pods, key=lambda pod: str(pod["metadata"]["creationTimestamp"])):
         status = pod.get("status", {})
         errors = {"": unscheduled(status)}
@@ -136,8 +137,8 @@ def parse_job(job: Json, pods: Sequence[Json]) -> BackupJob:
                 ended = ended or name == PRUNE
             crashed = _crashes(container) if name == SERVE else crashed
     if crashed is not None and CHECK not in reports:  # it would wait until the timeout
-        unrestorable, ended, errors[RESTORE] = crashed, True, crashed["message"]
-    own = [in_fields(errors.get(name, "")) for name in (SAVE, RESTORE, CHECK, PRUNE)]
+        unrestorable, ended, errors[RESTORE] = crashed, True, crashed.message
+    own = [errors.get(name, "") for name in (SAVE, RESTORE, CHECK, PRUNE)]
     # In the end, the server of the restore test is killed, which is no error.
     others = () if ended else errors.values()
     error = next(filter(None, (*own, *others, end)), "")
@@ -149,9 +150,9 @@ def parse_job(job: Json, pods: Sequence[Json]) -> BackupJob:
         location=meta.annotations.get(LOCATION, ""),
         spec_hash=meta.annotations.get(SPEC_HASH, ""),
         cluster_uid=meta.labels.get(BACKUP_OF, ""),
-        manifest=saved.get("manifest") or None,
-        test=checked.get("restoreTest") or saved.get("restoreTest") or unrestorable,
-        kept=pruned.get("kept"),
+        manifest=read(SavedBackup.parse, saved),
+        test=read(RestoreTest.parse, checked) or read(RestoreTest.parse, saved) or unrestorable,
+        kept=read(kept_backups, pruned),
         error=error,
         ended=ended or end is not None,
         succeeded=end == "",
@@ -160,14 +161,14 @@ def parse_job(job: Json, pods: Sequence[Json]) -> BackupJob:
     )
 
 
-def _unrestorable(over: Json, error: str) -> Json | None:
+def _unrestorable(over: Json, error: str) -> RestoreTest | None:
     """Return a failed restore test if etcdutl can't read the snapshot; None if it was killed or had no space."""
     if not 0 < over["exitCode"] < _KILLED or "no space left on device" in error:
         return None
-    return {"passed": False, "message": error, "testedAt": over.get("finishedAt", "")}
+    return RestoreTest(passed=False, message=error, tested_at=over.get("finishedAt", ""))
 
 
-def _crashes(container: Json) -> Json | None:
+def _crashes(container: Json) -> RestoreTest | None:
     """Return a failed restore test if etcd keeps exiting on the restored data. None if it doesn't."""
     over = container.get("lastState", {}).get("terminated")
     if over is None or container.get("restartCount", 0) < _CRASHES:

@@ -171,7 +171,7 @@ def _cause(observed: BackupObservation, job: BackupJob) -> str:
 
 def _is_gone(other: Backup, observed: BackupObservation, job: BackupJob) -> bool:
     """Return whether the retention has kept the backup `other` until the Job of this backup applied it."""
-    saved = observed.status.get("createdAt") if job.manifest is None else job.manifest["createdAt"]
+    saved = observed.status.get("createdAt") if job.manifest is None else job.manifest.created_at
     if job.kept is None or saved is None or other.saved_at is None or not other.finished or other.meta.deleting:
         return False
     was_there = other.location == job.location and other.saved_at < datetime.fromisoformat(saved)

@@ -11,6 +11,7 @@ from etcd_operator.api.times import duration_text, timestamp
 from etcd_operator.controllers.backup.plan import LOST
 
 if TYPE_CHECKING:
+    from etcd_operator.agent_api.reports import SavedBackup
     from etcd_operator.api.cluster import Json
     from etcd_operator.controllers.backup.plan import BackupPlan
     from etcd_operator.observation import BackupJob, BackupObservation
@@ -64,15 +65,15 @@ def build_backup_status(observed: BackupObservation, plan: BackupPlan, blocked: 
     return {key: value for key, value in status.items() if value != ""}
 
 
-def _saved(manifest: Json) -> Json:
+def _saved(backup: SavedBackup) -> Json:
     return {
-        "path": f"{manifest['cluster']}/{manifest['clusterUID']}/{manifest['name']}",
-        "createdAt": manifest["createdAt"],
-        "duration": _seconds(manifest["durationSeconds"]),
-        "size": _size(manifest["snapshot"]["sizeBytes"]),
-        "storedSize": _size(manifest["data"]["sizeBytes"]),
-        "revision": manifest["snapshot"]["revision"],
-        "etcdVersion": manifest["etcd"]["version"],
+        "path": backup.path,
+        "createdAt": backup.created_at,
+        "duration": _seconds(backup.seconds),
+        "size": _size(backup.size),
+        "storedSize": _size(backup.stored_size),
+        "revision": backup.revision,
+        "etcdVersion": backup.etcd_version,
     }
 
 
@@ -82,10 +83,10 @@ def _restore_test(observed: BackupObservation, job: BackupJob) -> Json:
     if job.test is None:
         instead = "; the next scheduled backup will be tested instead" if observed.backup.scheduled else ""
         return {"result": str(RestoreResult.UNTESTED), "message": f"{job.error or LOST}{instead}"}
-    result = RestoreResult.PASSED if job.test["passed"] else RestoreResult.FAILED
-    test = {"result": str(result), "message": job.test["message"], "time": job.test["testedAt"]}
-    if job.test["passed"]:
-        test |= {"duration": _seconds(job.test["restoreSeconds"]), "keys": job.test["keys"]}
+    result = RestoreResult.PASSED if job.test.passed else RestoreResult.FAILED
+    test: Json = {"result": str(result), "message": job.test.message, "time": job.test.tested_at}
+    if job.test.passed:
+        test |= {"duration": _seconds(job.test.seconds), "keys": job.test.keys}
     return {key: value for key, value in test.items() if value != ""}
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.errors import ErrorReason
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.cluster import ClientTLS, IfMissing, RestoreSettings
 from etcd_operator.api.conditions import BlockReason
@@ -13,29 +14,27 @@ from etcd_operator.etcd.versions import parse_version
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.quantity import rounded
-from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, PUBLISH, RESTORE, find_pod, restore_pod
+from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, RESTORE, find_pod, restore_pod
 from etcd_operator.resources.tuning import tuning, volume
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from etcd_operator.agent_api.reports import FoundBackup
     from etcd_operator.api.cluster import Json
     from etcd_operator.observation import RestorePod
     from etcd_operator.plan.state import ClusterState
     from etcd_operator.record import Restore
 
-NOT_FOUND = "NotFound"
-"""The agent's error reason if the store has no backup at the path."""
-
 EVIDENCE_LASTS = timedelta(minutes=5)
 """How long the store's answer counts. Later there may be another newest backup, or one at all."""
 
-_REASONS = {
-    NOT_FOUND: BlockReason.BACKUP_NOT_FOUND,
-    "StoreUnavailable": BlockReason.STORE_UNAVAILABLE,
-    "InvalidInput": BlockReason.BACKUP_REJECTED,
-    "Damaged": BlockReason.BACKUP_REJECTED,
-    "Refused": BlockReason.BACKUP_REJECTED,
+_REASONS: dict[str, BlockReason] = {
+    ErrorReason.NOT_FOUND: BlockReason.BACKUP_NOT_FOUND,
+    ErrorReason.STORE_UNAVAILABLE: BlockReason.STORE_UNAVAILABLE,
+    ErrorReason.INVALID_INPUT: BlockReason.BACKUP_REJECTED,
+    ErrorReason.DAMAGED: BlockReason.BACKUP_REJECTED,
+    ErrorReason.REFUSED: BlockReason.BACKUP_REJECTED,
 }
 """By the agent's error reason (docs/reference/etcd-backup.md)."""
 
@@ -92,7 +91,7 @@ def starts_empty(state: ClusterState) -> bool:
     # Only an empty cluster needs to know that the answer isn't older than it seems.
     in_the_future = found.ended is not None and found.ended - state.observed.at >= EVIDENCE_LASTS
     recent = is_recent(state, found) and not in_the_future
-    return recent and found.error_reason == NOT_FOUND and is_current(state, found)
+    return recent and found.error_reason == ErrorReason.NOT_FOUND and is_current(state, found)
 
 
 def is_current(state: ClusterState, pod: RestorePod) -> bool:
@@ -142,7 +141,7 @@ def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) ->
 
 
 def _remedy(settings: RestoreSettings, pod: RestorePod) -> str:
-    if pod.error_reason != NOT_FOUND:
+    if pod.error_reason != ErrorReason.NOT_FOUND:
         return ""
     return (
         f" in EtcdBackupStore {settings.store_name}: correct bootstrap.restore.path, or set ifMissing: StartEmpty to "
@@ -157,27 +156,28 @@ def _copy(state: ClusterState) -> str:
 
 def _result_problem(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> tuple[BlockReason, str] | None:
     """Return why what the Pod has found or restored can't be used."""
-    recorded, found = state.record.restore, pod.reports.get(FIND, {})
+    recorded, found = state.record.restore, pod.reports.found
     if recorded is not None:
         return _snapshot_problem(state, settings, recorded, pod)
-    if not found:
+    if found is None:
         return BlockReason.RESTORE_FAILED, f"container {FIND} of Pod {pod.meta.name} has not reported what it found"
     return backup_problem(state, settings, found)
 
 
-def backup_problem(state: ClusterState, settings: RestoreSettings, found: Json) -> tuple[BlockReason, str] | None:
+def backup_problem(
+    state: ClusterState, settings: RestoreSettings, found: FoundBackup
+) -> tuple[BlockReason, str] | None:
     """Return why the backup that the agent has found can't be restored; None if it can, as far as its manifest says."""
-    path, manifest = found.get("path"), found.get("manifest") or {}
-    if found.get("state") not in {"Verified", "Untested"}:
-        test = found.get("restoreTest") or {}
-        words = f"{path} can't be restored: {found.get('problem') or test.get('message')}"
+    path = found.path
+    if found.problem:
+        words = f"{path} can't be restored: {found.problem}"
         return BlockReason.BACKUP_REJECTED, f"{words}; set bootstrap.restore.path to another backup"
-    if manifest.get("data", {}).get("file", "").endswith(".age") and settings.identity_secret_name is None:
+    if found.encrypted and settings.identity_secret_name is None:
         words = f"{path} is encrypted: set bootstrap.restore.identitySecretName to a Secret with the private key"
         return BlockReason.BACKUP_REJECTED, words
-    if problem := _version_problem(state, manifest["etcd"]["version"]):
+    if problem := _version_problem(state, found.etcd_version):
         return BlockReason.BACKUP_REJECTED, f"{path} {problem}"
-    size, capacity = manifest["snapshot"]["sizeBytes"], volume(state.spec)
+    size, capacity = found.size, volume(state.spec)
     if size * 10 > capacity * 9:
         words = (
             f"{path} needs {rounded(size)}, but volumes have {rounded(capacity)}: set storage.size to twice the backup"
@@ -198,23 +198,23 @@ def _snapshot_problem(
     state: ClusterState, settings: RestoreSettings, recorded: Restore, pod: RestorePod
 ) -> tuple[BlockReason, str] | None:
     """Return why etcd shouldn't start on the restored data."""
-    snapshot, size = pod.reports.get(FETCH, {}), pod.reports.get(PUBLISH, {}).get("databaseBytes", 0)
-    if "revision" not in snapshot:
+    snapshot, size = pod.reports.snapshot, 0 if pod.reports.published is None else pod.reports.published.database_bytes
+    if snapshot is None:
         words = f"container {FETCH} of Pod {pod.meta.name} has not reported what {recorded.path} contains"
         return BlockReason.RESTORE_FAILED, f"{words}: remove containers that webhooks inject"
-    if CORRUPT in snapshot.get("alarms", ()) and not settings.accept_corrupt:
+    if CORRUPT in snapshot.alarms and not settings.accept_corrupt:
         words = (
             f"{recorded.path} was taken while etcd reported corrupt data: choose an older backup, or set "
             "bootstrap.restore.acceptCorrupt to true"
         )
         return BlockReason.BACKUP_REJECTED, words
-    if snapshot.get("authentication") and state.spec.tls.client is not ClientTLS.MUTUAL:
+    if snapshot.authentication and state.spec.tls.client is not ClientTLS.MUTUAL:
         words = (
             f"authentication is enabled in {recorded.path}, and the operator only has a user if tls.client is Mutual: "
             "delete this EtcdCluster, and create it with tls.client: Mutual"
         )
         return BlockReason.BACKUP_REJECTED, words
-    if problem := _version_problem(state, snapshot.get("storageVersion", "")):
+    if problem := _version_problem(state, snapshot.storage_version):
         return BlockReason.BACKUP_REJECTED, f"{recorded.path} {problem}"
     quota = tuning(state.spec_of(state.record.voters[0])).quota
     if size >= quota:

@@ -17,6 +17,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.errors import ErrorReason
 from etcd_operator.agent_api.name_set import may_have
 from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Cause, Unknown
@@ -39,12 +40,12 @@ from etcd_operator.record import MembershipRecord, PendingCleanup, RemovalCause,
 from etcd_operator.resources.claim import REQUESTED_STORAGE, requested_storage
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.quantity import rounded
-from etcd_operator.resources.restore_pod import FETCH, FIND, PUBLISH
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from etcd_operator.api.cluster import Json, RestoreSettings
+    from etcd_operator.agent_api.reports import FoundBackup
+    from etcd_operator.api.cluster import RestoreSettings
     from etcd_operator.observation import RestorePod
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
@@ -64,7 +65,7 @@ NODE_LOST_AFTER = timedelta(seconds=30)
 CLOCK_WAS_AHEAD = 10**9
 """Added to the revision of a backup that is higher than the current time in microseconds."""
 
-_TRANSIENT = frozenset({"", "StoreUnavailable", "LocalFailure"})
+_TRANSIENT = frozenset({"", ErrorReason.STORE_UNAVAILABLE, ErrorReason.LOCAL_FAILURE})
 
 
 def select_backup(state: ClusterState) -> Plan | None:
@@ -77,23 +78,23 @@ def select_backup(state: ClusterState) -> Plan | None:
         return None
     path, found = requested_path(state, settings), state.observed.restore_pods.get(state.identity.restore_pod)
     if found is not None and found.succeeded and is_recent(state, found) and is_current(state, found):
-        document = found.reports.get(FIND, {})
-        if document and backup_problem(state, settings, document) is None:
-            return _selected(state, settings, document)
+        backup = found.reports.found
+        if backup is not None and backup_problem(state, settings, backup) is None:
+            return _selected(state, settings, backup)
     step = _next_step(state, state.identity.restore_pod)
     why = f"looking for a backup at {path} in EtcdBackupStore {settings.store_name}"
     return Plan(Action.FIND_BACKUP, why, record, () if step is None else (step,), requeue_after=1.0)
 
 
-def _selected(state: ClusterState, settings: RestoreSettings, found: Json) -> Plan:
-    manifest, version = found["manifest"], state.observed.cluster.spec.version
-    revision, now = manifest["snapshot"]["revision"], int(state.observed.at.timestamp() * 1_000_000)
+def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup) -> Plan:
+    version = state.observed.cluster.spec.version
+    revision, now = found.revision, int(state.observed.at.timestamp() * 1_000_000)
     restore = Restore(
         store_name=settings.store_name,
         requested_path=requested_path(state, settings),
-        path=found["path"],
-        created_at=manifest["createdAt"],
-        size=manifest["snapshot"]["sizeBytes"],
+        path=found.path,
+        created_at=found.created_at,
+        size=found.size,
         revision=revision,
         new_revision=now if now > revision else revision + CLOCK_WAS_AHEAD,
     )
@@ -110,8 +111,8 @@ def _selected(state: ClusterState, settings: RestoreSettings, found: Json) -> Pl
     why = (
         f"restoring {restore.path}, taken at {restore.created_at} with revision {revision} and {rounded(restore.size)}"
     )
-    if skipped := found.get("skipped"):
-        why += f"; newer backups can't be restored: {', '.join(skipped)}"
+    if found.skipped:
+        why += f"; newer backups can't be restored: {', '.join(found.skipped)}"
     return save(Action.FIND_BACKUP, why, record)
 
 
@@ -163,9 +164,13 @@ def _is_restored(state: ClusterState, member: str) -> bool:
     if recorded is None or not state.record.restoring:
         return recorded is not None and (member in state.record.voters or bootstrap_disabled(state, member))
     pod = state.observed.restore_pods.get(member)
-    if pod is None or not pod.succeeded or pod.reports.get(PUBLISH, {}).get("earlier"):
+    if pod is None or not pod.succeeded or _has_earlier_data(pod):
         return False
-    return bool(pod.reports.get(FETCH, {}).get("revision") == recorded.revision)
+    return pod.reports.snapshot is not None and pod.reports.snapshot.revision == recorded.revision
+
+
+def _has_earlier_data(pod: RestorePod) -> bool:
+    return pod.reports.published is not None and pod.reports.published.earlier
 
 
 def _is_known_to_be_empty(state: ClusterState, member: str) -> bool:
@@ -183,7 +188,8 @@ def _has_completed(record: MembershipRecord) -> bool:
 def _other_backup(state: ClusterState, recorded: Restore) -> str | None:
     """Return why the first member has other data than was selected: someone has replaced the backup. None if not."""
     pod = state.observed.restore_pods.get(state.record.voters[0]) if state.record.restoring else None
-    revision = None if pod is None or not pod.succeeded else pod.reports.get(FETCH, {}).get("revision")
+    snapshot = None if pod is None or not pod.succeeded else pod.reports.snapshot
+    revision = None if snapshot is None else snapshot.revision
     if revision in (None, recorded.revision):
         return None
     return f"{recorded.path} now has revision {revision} instead of {recorded.revision}"
@@ -199,7 +205,7 @@ def _lost_while_restoring(state: ClusterState) -> str | None:
     claim, pod = state.observed.claims.get(member), state.observed.restore_pods.get(member)
     if pod is not None and (_is_silent(state, pod) or _is_on_lost_node(state, pod)):
         return f"the node of {member} is lost"
-    if pod is not None and pod.reports.get(PUBLISH, {}).get("earlier"):
+    if pod is not None and _has_earlier_data(pod):
         return f"{member} has the data of an earlier attempt, maybe of another backup"
     if claim is None:
         return None
@@ -254,8 +260,8 @@ def record_restored(state: ClusterState) -> Plan | None:
         return None
     if any(restore_blockers(state)):
         return Plan(Action.RESTORE_BACKUP, f"{record.restore.path} is restored, but etcd doesn't start on it", record)
-    snapshot, user = pod.reports.get(FETCH, {}), state.identity.client_secret
-    missing = snapshot.get("authentication", False) and not may_have(snapshot["users"], user)
+    snapshot, user = pod.reports.snapshot, state.identity.client_secret
+    missing = snapshot is not None and snapshot.authentication and not may_have(snapshot.users, user)
     restored = replace(record.restore, phase=RestorePhase.JOINING, missing_user=user if missing else "")
     why = f"{record.voters[0]} has the data of {record.restore.path}"
     return save(Action.RESTORE_BACKUP, why, replace(record, restore=restored))
@@ -297,8 +303,8 @@ def _next_step(state: ClusterState, name: str) -> Step | None:
 
 
 def _may_retry(state: ClusterState, pod: RestorePod) -> bool:
-    if pod.ended is None or (pod.succeeded and pod.reports):
-        return FIND in pod.reports and not is_recent(state, pod)
+    if pod.ended is None or pod.succeeded:
+        return pod.succeeded and pod.meta.name == state.identity.restore_pod and not is_recent(state, pod)
     pause = RETRY_AFTER if pod.error_reason in _TRANSIENT else RETRY_REJECTED_AFTER
     return abs(state.observed.at - pod.ended) >= pause
 

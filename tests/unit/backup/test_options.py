@@ -55,7 +55,7 @@ def test_a_store_can_have_its_own_endpoint(endpoint: str) -> None:
         ("s3://b1", {"endpoint": "s3.example.com"}, "use a value such as https://s3.example.com"),
         ("s3://b1", {"endpoint": "https://s3.example.com?b1"}, "use a value such as https://s3.example.com"),
         ("s3://b1", {"endpoint": "https://x:[port"}, "use a value such as https://s3.example.com"),
-        ("s3://b1", {"ca_file": Path("/missing")}, "--s3-ca /missing can't be used"),
+        ("s3://b1", {"ca_file": Path("/missing")}, "CA /missing can't be used"),
         ("s3://b1", {"ca_file": Path(__file__)}, "it must be a file with certificates in PEM form"),
         ("s3://b1", {"region": "eu west"}, "--s3-region 'eu west' is not a region: use a value such as eu-west-1"),
     ],

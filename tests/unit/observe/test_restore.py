@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_backup.errors import InputError
 from etcd_backup.progress import reported_on
+from etcd_operator.agent_api.errors import ErrorCode
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.kube.errors import Refused
 from etcd_operator.observation import Cause, RestorePod, Unknown
@@ -40,7 +42,7 @@ def observed(phase: str = "Running", **states: Json) -> RestorePod:
 
 def test_a_pod_has_succeeded_when_its_last_container_has() -> None:
     pod = observed(fetch=over(message='{"revision": 7}'), restore=over(), publish=over(), proxy={"running": {}})
-    assert (pod.succeeded, pod.ended, pod.reports["fetch"]) == (True, ENDED, {"revision": 7})
+    assert (pod.succeeded, pod.ended, pod.reports.snapshot.revision) == (True, ENDED, 7)
 
 
 def test_a_pod_that_downloads_says_where_to_ask_for_its_progress() -> None:
@@ -49,10 +51,10 @@ def test_a_pod_that_downloads_says_where_to_ask_for_its_progress() -> None:
 
 
 def test_the_error_of_the_agent_names_fields_instead_of_options() -> None:
-    error = {"error": {"reason": "InvalidInput", "message": "it is encrypted: name the key with --identity"}}
+    error = {"error": InputError("it is encrypted", "name the key with --identity", ErrorCode.WRONG_IDENTITY).to_json()}
     pod = observed(fetch=over(2, json.dumps(error)))
     assert (pod.succeeded, pod.ended, pod.error_reason) == (False, ENDED, "InvalidInput")
-    assert pod.error == "it is encrypted: name the key with spec.bootstrap.restore.identitySecretName"
+    assert pod.error == "it is encrypted: name a Secret with its private key in identitySecretName"
 
 
 def test_the_container_that_failed_is_known() -> None:

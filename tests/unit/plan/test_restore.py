@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_operator.agent_api import name_set
+from etcd_operator.agent_api.reports import Published
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
+from etcd_operator.observe.restore import restore_reports
 from etcd_operator.plan.facts.restore import wanted_pod
 from etcd_operator.plan.model import Create, Delete, DisarmAlarms, WriteSecret
 from etcd_operator.plan.planner import enable_traffic
@@ -83,7 +85,8 @@ def after(observed: Observation, name: str, **changes: Any) -> Observation:
     body = wanted_pod(cluster_state(observed))
     assert body is not None
     spec_hash = next(iter(body["metadata"]["annotations"].values()))
-    return having(observed, replace(RestorePod(a_meta(name), spec_hash), **changes))
+    reports = restore_reports(changes.pop("reports", {}))
+    return having(observed, replace(RestorePod(a_meta(name), spec_hash, reports), **changes))
 
 
 def after_search(observed: Observation, document: Json) -> Observation:
@@ -505,7 +508,7 @@ def test_data_of_an_earlier_attempt_is_not_used() -> None:
     """It may be from another backup at the same path."""
     observed = after_restore(restoring())
     pod = observed.restore_pods[FIRST]
-    earlier = {**pod.reports, PUBLISH: {"databaseBytes": 2**30, "earlier": True}}
+    earlier = replace(pod.reports, published=Published(2**30, earlier=True))
     plan = decide(having(observed, replace(pod, reports=earlier)))
     assert plan.record.restore == CHOSEN
     assert plan.record.voters != (FIRST,)

@@ -8,6 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_backup.errors import InputError
+from etcd_operator.agent_api.errors import ErrorCode
+from etcd_operator.agent_api.reports import RestoreTest, SavedBackup
 from etcd_operator.controllers.backup.observe import observe_backup, parse_job
 from etcd_operator.resources.backup import scheduled_backup
 from etcd_operator.resources.backup_job import BACKUP, BACKUP_OF, STORE, job_name
@@ -18,7 +21,17 @@ from tests.unit.fakes import FakeKube, apply_merge_patch
 if TYPE_CHECKING:
     from etcd_operator.kube.port import Json
 
-MANIFEST = {"name": "nightly", "createdAt": "2026-12-17T12:00:00Z"}
+MANIFEST = {
+    "cluster": "shop/orders",
+    "clusterUID": "uid",
+    "name": "nightly",
+    "createdAt": "2026-12-17T12:00:00Z",
+    "durationSeconds": 1.5,
+    "snapshot": {"sizeBytes": 2000, "revision": 7},
+    "data": {"sizeBytes": 1000},
+    "etcd": {"version": "3.6.16"},
+}
+BACKUP_SAVED = SavedBackup("shop/orders/uid/nightly", "2026-12-17T12:00:00Z", 1.5, 2000, 1000, 7, "3.6.16")
 TEST = {"passed": True, "keys": 3}
 
 
@@ -57,21 +70,26 @@ PRUNED = ended("prune", kept="a set of names")
 
 def test_a_backup_is_known_as_soon_as_it_is_saved() -> None:
     found = parse_job(job(), [pod(SAVED, waiting("restore"), waiting("prune"))])
-    assert (found.manifest, found.test, found.ended, found.error) == (MANIFEST, None, False, "")
+    assert (found.manifest, found.test, found.ended, found.error) == (BACKUP_SAVED, None, False, "")
     assert (found.store, found.cluster_uid) == ("prod", "c")
 
 
 def test_a_backup_has_ended_with_its_last_container_even_if_injected_ones_still_run() -> None:
     killed = {"name": "etcd", "state": {"terminated": {"exitCode": 137, "reason": "Error"}}}
     found = parse_job(job(), [pod(SAVED, killed, CHECKED, PRUNED, RUNNING)])
-    assert (found.ended, found.test, found.kept, found.error) == (True, TEST, "a set of names", "")
+    assert (found.ended, found.test, found.kept, found.error) == (
+        True,
+        RestoreTest(passed=True, keys=3),
+        "a set of names",
+        "",
+    )
 
 
 @pytest.mark.parametrize("name", ["save", "check"])
 def test_a_failed_restore_test_is_read_from_the_container_that_reports_it(name: str) -> None:
     failed = ended(name, 6, restoreTest={"passed": False}, error={"message": "damaged"})
     found = parse_job(job(), [pod(failed, waiting("prune"))])
-    assert (found.test, found.error) == ({"passed": False}, "damaged")
+    assert (found.test, found.error) == (RestoreTest(passed=False), "damaged")
 
 
 def test_the_results_of_an_earlier_pod_are_kept() -> None:
@@ -80,7 +98,7 @@ def test_the_results_of_an_earlier_pod_are_kept() -> None:
         ended("save", 9, manifest=MANIFEST, error={"message": "exists already"}), created="2026-12-17T12:01:00Z"
     )
     found = parse_job(job(type="Failed", reason="PodFailurePolicy", message="…"), [second, first])
-    assert (found.manifest, found.test, found.ended, found.error) == (MANIFEST, None, True, "exists already")
+    assert (found.manifest, found.test, found.ended, found.error) == (BACKUP_SAVED, None, True, "exists already")
 
 
 @pytest.mark.parametrize(
@@ -112,21 +130,23 @@ def test_the_reason_of_a_failure_is_reported(pods: list[Json], condition: dict[s
     assert (found.manifest, found.error, found.ended) == (None, error, bool(condition))
 
 
-@pytest.mark.parametrize(
-    ("original", "expected"),
-    [
-        ("create it, or correct --store", "create it, or correct s3.bucket of the EtcdBackupStore"),
-        ("check --s3-endpoint", "check s3.endpoint of the EtcdBackupStore"),
-        ("check AWS_SECRET_ACCESS_KEY", "check AWS_SECRET_ACCESS_KEY in the Secret of credentialsSecretName"),
-        ("--recipients-file names no key", "--recipients-file names no key"),
-        (
-            "no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or another source",
-            "no credentials: set credentialsSecretName or serviceAccountName of the EtcdBackupStore",
-        ),
-    ],
-)
-def test_errors_name_fields_instead_of_options_of_the_agent(original: str, expected: str) -> None:
-    assert parse_job(job(), [pod(ended("save", 4, error={"message": original}))]).error == expected
+@pytest.mark.parametrize("code", ErrorCode)
+def test_errors_name_fields_instead_of_options_of_the_agent(code):
+    error = parse_job(job(), [pod(ended("save", 4, error=InputError("the cause", "set --it", code).to_json()))]).error
+    assert error.startswith("the cause: ")
+    assert "--" not in error
+
+
+@pytest.mark.parametrize("more", [{}, {"code": "OfANewerAgent", "cause": "the cause"}])
+def test_an_error_without_a_known_code_is_shown_as_it_is(more):
+    failed = ended("save", 4, error={"message": "the cause: set --it", **more})
+    assert parse_job(job(), [pod(failed)]).error == "the cause: set --it"
+
+
+@pytest.mark.parametrize("name", MANIFEST)
+@pytest.mark.parametrize("value", [None, [], {"sizeBytes": "many"}])
+def test_a_report_with_a_missing_or_wrong_field_counts_as_none(name, value):
+    assert parse_job(job(), [pod(ended("save", manifest={**MANIFEST, name: value}))]).manifest is None
 
 
 EVENTS = [
@@ -195,7 +215,7 @@ def test_a_snapshot_that_etcdutl_cannot_restore_has_failed_its_test(code: int, m
     found = parse_job(job(type="Failed"), [pod(SAVED, {"name": "restore", "state": {"terminated": over}})])
     assert (found.test is not None) is failed
     if found.test is not None:
-        assert (found.test["passed"], found.test["message"]) == (False, message)
+        assert (found.test.passed, found.test.message) == (False, message)
 
 
 @pytest.mark.parametrize(("restarts", "code", "failed"), [(3, 2, True), (2, 2, False), (3, 137, False)])
@@ -205,6 +225,6 @@ def test_a_snapshot_on_which_etcd_keeps_exiting_has_failed_its_test(restarts: in
     found = parse_job(job(), [pod(SAVED, ended("restore"), etcd, waiting("check"), waiting("prune"))])
     assert (found.ended, found.test is not None) == (failed, failed)
     if found.test is not None:
-        assert (found.test["passed"], found.test["message"], found.error) == (False, "panic: damaged", "panic: damaged")
+        assert (found.test.passed, found.test.message, found.error) == (False, "panic: damaged", "panic: damaged")
     later = parse_job(job(), [pod(SAVED, ended("restore"), etcd, CHECKED, RUNNING)])
-    assert (later.ended, later.test) == (False, TEST)
+    assert (later.ended, later.test) == (False, RestoreTest(passed=True, keys=3))

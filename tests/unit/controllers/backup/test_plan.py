@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_operator.agent_api.name_set import encode
+from etcd_operator.agent_api.reports import SavedBackup
 from etcd_operator.api.backup import BackupPhase, BackupSpec, StoreSpec
 from etcd_operator.controllers.backup.plan import LOST, POD_ENDS_WITHIN, REPEATED_FOR, plan_backup
 from etcd_operator.observation import BackupJob, BackupObservation
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
 
 STABLE = an_observation(Stage.STABLE)
 STORE = StoreSpec.parse({"s3": {"bucket": "backups"}})
-MANIFEST = {"name": "nightly", "createdAt": "2026-11-22T12:00:00Z"}
+MANIFEST = SavedBackup("shop/orders/uid/nightly", "2026-11-22T12:00:00Z", 1, 1, 1, 1, "3.6.16")
 JOB = BackupJob(a_meta("job"), store="prod", cluster_uid=IDENTITY.uid)
 
 

@@ -1,0 +1,33 @@
+"""How the agent reports a failure. docs/reference/etcd-backup.md lists these words, so they are never renamed."""
+
+from enum import StrEnum
+
+
+class ErrorReason(StrEnum):
+    """The kind of a failure. Each has its own exit code."""
+
+    INVALID_INPUT = "InvalidInput"
+    ETCD_UNAVAILABLE = "EtcdUnavailable"
+    STORE_UNAVAILABLE = "StoreUnavailable"
+    NOT_FOUND = "NotFound"
+    DAMAGED = "Damaged"
+    REFUSED = "Refused"
+    LOCAL_FAILURE = "LocalFailure"
+    UNTESTED = "Untested"
+
+
+class ErrorCode(StrEnum):
+    """The setting that fixes a failure. The agent names it as an option, and the operator as a field."""
+
+    WRONG_BUCKET = "WrongBucket"
+    WRONG_ENDPOINT = "WrongEndpoint"
+    WRONG_REGION = "WrongRegion"
+    WRONG_ADDRESSING = "WrongAddressing"
+    WRONG_STORE_CA = "WrongStoreCA"
+    NO_CREDENTIALS = "NoCredentials"
+    WRONG_ACCESS_KEY = "WrongAccessKey"
+    WRONG_SECRET_KEY = "WrongSecretKey"  # noqa: S105
+    WRONG_SESSION_TOKEN = "WrongSessionToken"  # noqa: S105
+    WRONG_RECIPIENT = "WrongRecipient"
+    WRONG_IDENTITY = "WrongIdentity"
+    NAME_TAKEN = "NameTaken"
