@@ -149,7 +149,7 @@ def test_backups_complete_on_another_node_if_their_node_loses_power(
 @pytest.mark.parametrize(
     ("store", "message"),
     [
-        ({"s3": {"bucket": "elsewhere", "endpoint": "http://s3:8333"}}, "there is no such bucket: create it"),
+        ({"s3": {"bucket": "elsewhere", "endpoint": "http://s3:8333"}}, "there is no such bucket: create the bucket"),
         ({"credentialsSecretName": "no-such"}, 'secret "no-such" not found'),
         ({"s3": {"bucket": "backups", "endpoint": "http://no-such:8333"}}, "no-such"),
     ],
