@@ -120,6 +120,7 @@ spec:
                 storeName: {type: string, description: The EtcdBackupStore with the backup.}
                 location: {type: string, description: "The bucket and the folder in it, such as s3://backups/eu"}
                 clusterUID: {type: string, description: "The UID of the EtcdCluster, which distinguishes clusters with the same name."}
+                clusterID: {type: string, description: "etcd's cluster ID, which a restore in place changes."}
                 createdAt: {type: string, format: date-time, description: "When it was complete, by the store's clock"}
                 duration: {type: string, description: "How long saving took, such as 12s"}
                 size: {type: string, description: Size of the database.}
@@ -360,7 +361,9 @@ spec:
                 largest one)
             - rule: >-
                 !has(oldSelf.status) || !has(oldSelf.status.clusterID) ||
-                has(self.status) && has(self.status.clusterID) && self.status.clusterID == oldSelf.status.clusterID
+                has(self.status) && (has(self.status.clusterID) ? self.status.clusterID == oldSelf.status.clusterID :
+                has(self.status.inPlace) && has(self.status.inPlace.clusterID) &&
+                self.status.inPlace.clusterID == oldSelf.status.clusterID)
               fieldPath: .status
               message: "status.clusterID can't change once it is set: use the previous value"
           properties:
@@ -1198,7 +1201,7 @@ spec:
                 readyReplicas: {type: integer, format: int32, description: Voters that serve clients.}
                 selector: {type: string, description: The label selector of the members' Pods.}
                 version: {type: string, description: The lowest version of all members.}
-                clusterID: {type: string, description: "etcd's cluster ID in hexadecimal. Set after bootstrap and never changed."}
+                clusterID: {type: string, description: "etcd's cluster ID in hexadecimal. Set after bootstrap. Only an EtcdRestore changes it."}
                 leader: {type: string, description: The current leader.}
                 endpoints: {type: string, description: The address of etcd for applications.}
                 clientService: {type: string, description: The Service for applications.}
@@ -1268,13 +1271,13 @@ spec:
                     revision: {type: integer, format: int64}
                     member: {type: string}
                     at: {type: string, format: date-time}
-                restore:
-                  description: The backup from which the cluster was restored.
+                restore: &restore
+                  description: The backup or the volume from which the cluster was restored.
                   type: object
                   required: [storeName, requestedPath, path, createdAt, sizeBytes, revision, newRevision, phase]
                   properties:
                     storeName: {type: string, description: The EtcdBackupStore.}
-                    requestedPath: {type: string, description: The path in spec.bootstrap.restore.}
+                    requestedPath: {type: string, description: The path in spec.bootstrap.restore or in the EtcdRestore.}
                     path: {type: string, description: The path of the backup.}
                     createdAt: {type: string, format: date-time, description: When the backup was taken.}
                     sizeBytes: {type: integer, format: int64, description: The size of etcd's database in the backup.}
@@ -1296,12 +1299,24 @@ spec:
                       description: |-
                         The etcd user of the client certificate, if authentication is enabled and the backup doesn't have it.
                       type: string
+                    sourceClusterID: {type: string, description: The ID of the cluster that had the data.}
+                    authentication: {type: boolean, description: Whether authentication is enabled in the data.}
+                    volume:
+                      description: The source, if it is a volume. Then there is no store.
+                      type: object
+                      required: [claimName, term, index, sizeBytes, majority]
+                      properties:
+                        claimName: {type: string}
+                        term: {type: integer, format: int64, description: The term of the last entry in its log.}
+                        index: {type: integer, format: int64, description: The index of that entry.}
+                        sizeBytes: {type: integer, format: int64, description: The size of its data.}
+                        majority: {type: boolean, description: Whether the logs of a majority of the voters were compared.}
                     copies:
                       description: |-
                         Claims of earlier attempts whose volumes have all data of the backup. Kept until clients can connect.
                       type: array
                       items: {type: string}
-                membership:
+                membership: &membership
                   description: The members as the operator intends them. Saved before each step that depends on it.
                   type: object
                   anyOf: [{required: [voters]}, {required: [members]}]
@@ -1363,6 +1378,26 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                       items: {type: string}
+                    replaced:
+                      description: The clusters that EtcdRestores have replaced, oldest first.
+                      type: array
+                      items:
+                        type: object
+                        required: [clusterID, restoreUID, version, lastRevision]
+                        properties:
+                          clusterID: {type: string}
+                          restoreUID: {type: string}
+                          version: {type: string}
+                          lastRevision: {type: integer, format: int64}
+                    abandoned:
+                      description: Members of replaced clusters that may still run, because their nodes aren't ready.
+                      type: array
+                      items:
+                        type: object
+                        required: [member, node]
+                        properties:
+                          member: {type: string}
+                          node: {type: string}
                     pendingCleanup:
                       description: Former members with objects that have yet to be deleted.
                       type: array
@@ -1446,6 +1481,30 @@ spec:
                         properties:
                           revision: {type: integer, format: int64}
                           at: {type: string, format: date-time}
+                inPlace:
+                  description: |-
+                    The EtcdRestore that is replacing the cluster. Its clusterID, membership and restore are those of the
+                    new cluster, except in the phase Starting, when they are those of the old one.
+                  type: object
+                  required: [name, uid, phase, lastRevision, progress, message, membership]
+                  properties:
+                    name: {type: string}
+                    uid: {type: string}
+                    phase: {type: string, enum: [Preparing, Stopping, Restoring, Starting, Cancelling]}
+                    lastRevision: {type: integer, format: int64, description: The old cluster's last known revision.}
+                    progress: {type: string}
+                    message: {type: string}
+                    clusterID: {type: string}
+                    membership: *membership
+                    restore: *restore
+                recovery:
+                  description: The ways out, while there is no quorum or a deleted EtcdCluster has left volumes.
+                  type: object
+                  required: [plan]
+                  properties:
+                    plan: {type: string, description: "What survives of each member, the ways out, and what each loses."}
+                    fromVolumes: {type: string, description: The manifest of an EtcdRestore from the volumes.}
+                    fromBackup: {type: string, description: The manifest of an EtcdRestore from the newest backup.}
                 plan:
                   description: What the operator is doing, or why it does nothing.
                   type: object
@@ -1493,6 +1552,191 @@ spec:
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       message: {type: string, maxLength: 32768}
 ---
+# Source: etcd-operator/templates/crds.yaml
+# The API of an EtcdRestore. docs/reference/etcdrestore.md describes it.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: etcdrestores.etcd-operator.dev
+  annotations:
+    helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  group: etcd-operator.dev
+  scope: Namespaced
+  names:
+    kind: EtcdRestore
+    listKind: EtcdRestoreList
+    plural: etcdrestores
+    singular: etcdrestore
+    categories: [etcd-operator]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      selectableFields:
+        - jsonPath: .spec.clusterName
+      additionalPrinterColumns:
+        - {name: Cluster, type: string, jsonPath: .spec.clusterName}
+        - {name: Phase, type: string, jsonPath: .status.phase}
+        - {name: Progress, type: string, jsonPath: .status.progress}
+        - {name: Lost, type: string, jsonPath: .status.lost, description: The writes that the restored cluster lacks}
+        - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+        - {name: Message, type: string, priority: 1, jsonPath: .status.message}
+      schema:
+        openAPIV3Schema:
+          description: |-
+            EtcdRestore replaces the data of an EtcdCluster, from a backup or from volumes. Its name, Service and client
+            Secret stay, and the old volumes are kept. Deleting the EtcdRestore cancels it, until it is Complete.
+          type: object
+          required: [spec]
+          properties:
+            apiVersion: {type: string}
+            kind: {type: string}
+            metadata: {type: object}
+            spec:
+              description: The cluster to replace, and the source. Only paused, stopFirst and stoppedNodes can change.
+              type: object
+              required: [clusterName, clusterID]
+              x-kubernetes-validations:
+                - rule: has(self.backup) != has(self.volumes)
+                  message: "set exactly one source: backup or volumes"
+                - rule: >-
+                    self.clusterName == oldSelf.clusterName && self.clusterID == oldSelf.clusterID &&
+                    self.?backup == oldSelf.?backup && self.?volumes == oldSelf.?volumes &&
+                    self.acceptCorrupt == oldSelf.acceptCorrupt && self.?storageClassName == oldSelf.?storageClassName
+                  message: "only paused, stopFirst and stoppedNodes can change: delete this EtcdRestore, and apply another"
+              properties:
+                clusterName:
+                  description: The EtcdCluster in the same namespace.
+                  type: string
+                  minLength: 1
+                  maxLength: 52
+                clusterID:
+                  description: |-
+                    The cluster to replace: status.clusterID of the EtcdCluster. The restored cluster has another ID, so
+                    applying this again does nothing.
+                  type: string
+                  maxLength: 64
+                  x-kubernetes-validations: &clusterID
+                    - rule: self.matches('^[0-9a-f]{1,16}$')
+                      message: >-
+                        use etcd's cluster ID in lower case hexadecimal digits, as in status.clusterID of the
+                        EtcdCluster, such as "3a57933972cb5131"
+                backup:
+                  description: A backup as the source. It is downloaded and checked while the cluster keeps serving.
+                  type: object
+                  required: [storeName, path]
+                  properties:
+                    storeName:
+                      description: The EtcdBackupStore, in the same namespace.
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                    path:
+                      description: |-
+                        Exactly one backup: status.path of an EtcdBackup, or a snapshot file of etcdctl or k3s. There is no
+                        default, because the newest backup often contains the mistake.
+                      type: string
+                      maxLength: 1024
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*)*$')
+                          message: >-
+                            use the status.path of an EtcdBackup: a path without the bucket's name, the prefix and a
+                            leading "/"
+                    identitySecretName:
+                      description: The Secret with the private key of an encrypted backup in identity.txt.
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                volumes:
+                  description: |-
+                    Members' volumes as the source: the cluster's own after it has lost its quorum, those of a deleted
+                    EtcdCluster of this name, or those of a replaced cluster to undo a restore. They aren't changed.
+                  type: object
+                  required: [clusterID]
+                  properties:
+                    clusterID:
+                      description: The cluster whose volumes are used, as in the claims' label etcd-operator.dev/cluster-id.
+                      type: string
+                      maxLength: 64
+                      x-kubernetes-validations: *clusterID
+                    claimName:
+                      description: |-
+                        The claim to use, even if another one or a backup has newer data. By default, the operator compares
+                        the logs.
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                acceptCorrupt:
+                  description: Whether to restore data for which etcd has raised the alarm CORRUPT.
+                  type: boolean
+                  default: false
+                storageClassName:
+                  description: |-
+                    The StorageClass of a temporary volume for the download or the copy. By default, the node's disk is used.
+                  type: string
+                  minLength: 1
+                  maxLength: 253
+                paused:
+                  description: |-
+                    If true, the data is prepared and the status says what would be lost, but no member stops. It has no
+                    effect once the members are stopping.
+                  type: boolean
+                  default: false
+                stopFirst:
+                  description: Whether the members stop before the data is prepared, if there is no room beside them.
+                  type: boolean
+                  default: false
+                stoppedNodes:
+                  description: |-
+                    Nodes that you have switched off. The operator can't stop members on nodes that it can't reach. If a
+                    listed node still runs, clients may write to two clusters.
+                  type: array
+                  maxItems: 64
+                  x-kubernetes-list-type: set
+                  items: {type: string, minLength: 1, maxLength: 253}
+            status:
+              description: The last state that the operator observed.
+              type: object
+              properties:
+                phase:
+                  description: Pending, Preparing, Stopping, Restoring, Starting, Cancelling, Complete or Rejected.
+                  type: string
+                progress: {type: string, description: "What happens now, in a few words."}
+                message: {type: string, description: "What happens now, or what is wrong and what to do."}
+                lost: {type: string, description: The writes that the restored cluster lacks.}
+                source:
+                  description: The backup or the claim that is used.
+                  type: object
+                  properties:
+                    path: {type: string}
+                    claimName: {type: string}
+                    time: {type: string, format: date-time, description: "When the backup was taken, or the log was last written."}
+                revision: {type: integer, format: int64, description: The newest revision in the source.}
+                lastKnownRevision: {type: integer, format: int64, description: The highest revision seen of the old cluster.}
+                newRevision: {type: integer, format: int64, description: The revision with which the restored cluster begins.}
+                authentication: {type: string, description: "Enabled or Disabled, in the restored data."}
+                clusterID: {type: string, description: The ID of the restored cluster.}
+                completedAt: {type: string, format: date-time}
+                conditions:
+                  description: Complete and Blocked, for kubectl wait.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    type: object
+                    required: [type, status, reason, message, lastTransitionTime]
+                    properties:
+                      type: {type: string}
+                      status: {type: string, enum: ["True", "False", "Unknown"]}
+                      reason: {type: string}
+                      message: {type: string}
+                      observedGeneration: {type: integer, format: int64}
+                      lastTransitionTime: {type: string, format: date-time}
+---
 # Source: etcd-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -1503,10 +1747,10 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters]
+    resources: [etcdclusters, etcdrestores]
     verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/status]
+    resources: [etcdclusters/status, etcdrestores/status]
     verbs: [patch]
   # Some distributions require this to create objects that an EtcdCluster or an EtcdBackup owns.
   - apiGroups: [etcd-operator.dev]
@@ -1579,7 +1823,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups, etcdclusters/scale]
+    resources: [etcdclusters, etcdbackups, etcdrestores, etcdclusters/scale]
     verbs: [create, update, patch, delete, deletecollection]
 ---
 # Source: etcd-operator/templates/user-roles.yaml
@@ -1593,7 +1837,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups, etcdbackupstores, etcdclusters/scale]
+    resources: [etcdclusters, etcdbackups, etcdrestores, etcdbackupstores, etcdclusters/scale]
     verbs: [get, list, watch]
 ---
 # Source: etcd-operator/templates/rbac.yaml

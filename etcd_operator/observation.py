@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from etcd_operator.api.backup import BackupSpec, StoreSpec
     from etcd_operator.api.cluster import ClusterSpec, Json
+    from etcd_operator.api.restore import RestoreSpec
     from etcd_operator.etcd.client import Endpoint, MemberList, Status
     from etcd_operator.record import MembershipRecord
 
@@ -178,10 +179,11 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class Secret:
-    """A Secret with its decoded data, which never appears in logs."""
+    """A Secret with its decoded data, which never appears in logs. `owners` are the UIDs of all its owners."""
 
     meta: Meta
     data: Mapping[str, bytes] = field(repr=False)
+    owners: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -208,7 +210,7 @@ class Backup:
     `location` is the bucket and folder. `slot` is the time for which the operator created it, and `version` the version
     of etcd that waits for it. `saved_at` is when the store had the backup. `tested` is whether a restore succeeded,
     None without a result, and `untested` whether there should be one. `save_seconds`, `stored_bytes` and
-    `restore_seconds` are rounded as in the status.
+    `restore_seconds` are rounded as in the status. `cluster_id` is etcd's, and empty if the status doesn't have it.
     """
 
     meta: Meta
@@ -224,6 +226,10 @@ class Backup:
     save_seconds: float | None = None
     stored_bytes: int | None = None
     restore_seconds: float | None = None
+    path: str = ""
+    store_name: str = ""
+    revision: int = 0
+    cluster_id: str = ""
 
     @property
     def finished(self) -> bool:
@@ -237,8 +243,17 @@ class Backup:
 
 
 @dataclass(frozen=True, slots=True)
+class RestoreRequest:
+    """An EtcdRestore that hasn't ended, and isn't being deleted."""
+
+    meta: Meta
+    created: datetime
+    spec: RestoreSpec
+
+
+@dataclass(frozen=True, slots=True)
 class RestorePod:
-    """A Pod that finds or restores a backup for the cluster (resources/restore_pod.py).
+    """A Pod that does a part of a restore (resources/restore_pod.py, resources/volume_pod.py).
 
     `spec_hash` is a hash of its original spec, and `reports` has the result of each container that has ended. `ended`
     is when the last one did, None while there is more to do. `succeeded` is whether all have succeeded, and `problem`
@@ -394,6 +409,10 @@ class Observation:
     StorageClasses of claims that are too small to whether they allow expansion. `other_nodes` are a sample of other
     nodes, read only if the loss of one node or zone would cost the quorum. `backups` are read only if the spec
     configures backups. `store` is the EtcdBackupStore from which the cluster is restored; None if it isn't needed.
+
+    `restores` are the cluster's EtcdRestores, oldest first. `kept_claims` have data of earlier or replaced clusters,
+    and `volume_pods` inspect or mark volumes. `kept_cas` are copies of client CAs, also of earlier clusters. During a
+    restore from volumes, `source_backup` is the newest backup of their cluster, if it has one.
     """
 
     cluster: Cluster
@@ -411,6 +430,11 @@ class Observation:
     backups: tuple[Backup, ...] | Unknown = ()
     restore_pods: Mapping[str, RestorePod] = field(default_factory=dict)
     store: StoreSpec | Unknown | None = None
+    restores: tuple[RestoreRequest, ...] | Unknown = ()
+    kept_claims: Mapping[str, Claim] = field(default_factory=dict)
+    volume_pods: Mapping[str, RestorePod] = field(default_factory=dict)
+    kept_cas: Mapping[str, Secret] = field(default_factory=dict)
+    source_backup: Backup | Unknown | None = None
 
     def node_of_missing_pod(self, member: str) -> Node | None:
         """Return the lost node on which `member` ran last, if its Pod was deleted by force; None otherwise.

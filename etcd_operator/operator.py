@@ -18,10 +18,12 @@ import structlog
 
 from etcd_operator.controllers.backup.reconciler import BackupReconciler
 from etcd_operator.controllers.cluster import ClusterReconciler
+from etcd_operator.controllers.restore.reconciler import RestoreReconciler
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.kube.client import READ_TIMEOUT, connect
 from etcd_operator.kube.errors import KubeError
 from etcd_operator.kube.fence import FencedKube
+from etcd_operator.observe.in_place import is_wanted
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.events import Recorder
 from etcd_operator.runtime.http import serve
@@ -75,8 +77,9 @@ async def run(settings: Settings) -> None:
         async with serve(settings.http_port, registry=metrics.registry, ready=watching):
             await _wait_for_definition(kube, settings)
             workers = _workers(kube, lease, ever, settings, metrics, identity)
-            if not await _backups_are_defined(kube, settings):
-                del workers[Kind.BACKUP]
+            for kind in (Kind.BACKUP, Kind.RESTORE):
+                if not await _is_defined(kube, settings, kind):
+                    del workers[kind]
             leading = asyncio.create_task(_lead(lease, workers, metrics), name="leadership")
             stop = asyncio.create_task(_stop(watching), name="stop")
             watches = asyncio.create_task(
@@ -123,15 +126,17 @@ async def _wait_for_definition(kube: KubeClient, settings: Settings) -> None:
         await asyncio.sleep(2)
 
 
-async def _backups_are_defined(kube: KubeClient, settings: Settings) -> bool:
-    """Return whether the API server serves EtcdBackups. Clusters must also work if an update left out the new CRDs."""
+async def _is_defined(kube: KubeClient, settings: Settings, kind: Kind) -> bool:
+    """Return whether the API server serves `kind`. Clusters must also work if an update left out the new CRDs."""
+    name = kind.value.kind
     try:
-        await kube.list(Kind.BACKUP, settings.namespaces[0] if settings.namespaces else None, limit=1)
+        await kube.list(kind, settings.namespaces[0] if settings.namespaces else None, limit=1)
     except KubeError as error:
         if error.code == HTTPStatus.NOT_FOUND:
-            log.warning("EtcdBackup is not defined: apply crds/etcdbackup.yaml and restart the operator for backups")
+            hint = f"{name} is not defined: apply crds/{name.lower()}.yaml and restart the operator to use it"
+            log.warning(hint)
             return False
-        log.warning("EtcdBackups can't be listed", error=error.message)
+        log.warning("objects can't be listed", kind=name, error=error.message)
     return True
 
 
@@ -159,10 +164,14 @@ def _workers(
             kube=fenced, recorder=recorder, metrics=metrics, agent=settings.start_check, namespace=namespace, name=name
         )
 
+    def restore(namespace: str, name: str) -> RestoreReconciler:
+        return RestoreReconciler(kube=fenced, recorder=recorder, metrics=metrics, namespace=namespace, name=name)
+
     common: Any = {"namespaces": settings.namespaces, "metrics": metrics, "turns": turns}
     return {
         Kind.CLUSTER: Workers(fenced, Kind.CLUSTER, start=cluster, retain_only=ever.retain_only, **common),
         Kind.BACKUP: Workers(fenced, Kind.BACKUP, start=backup, wanted=is_unfinished, resync=BACKUP_RESYNC, **common),
+        Kind.RESTORE: Workers(fenced, Kind.RESTORE, start=restore, wanted=is_wanted, **common),
     }
 
 

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.etcd.errors import hex_id
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
+
+_VOLUME_FIELDS = ("claimName", "term", "index", "sizeBytes", "majority")
 
 
 class RemovalCause(StrEnum):
@@ -55,6 +58,20 @@ class RestorePhase(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
+class SourceVolume:
+    """The claim from which a cluster is restored, with the end of its log, and the bytes that a copy needs.
+
+    `majority` is whether it was the best log among a majority of the voters, so that it has every acknowledged write.
+    """
+
+    claim: str
+    term: int
+    index: int
+    size: int
+    majority: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Restore:
     """The backup from which the cluster is restored, and how far that is.
 
@@ -62,6 +79,9 @@ class Restore:
     the newest one in the backup, and `new_revision` the one with which the restored cluster begins. `size` is that of
     the database in bytes. `missing_user` is the user of the client certificate, if the restored etcd doesn't have it.
     `copies` are earlier first members whose volumes have the data, too. They are kept until the restore is complete.
+
+    If the source is a `volume`, there is no store. `source_cluster_id` is the cluster that had the data, if known, and
+    `authentication` whether it is enabled in the data.
     """
 
     store_name: str
@@ -74,6 +94,36 @@ class Restore:
     phase: RestorePhase = RestorePhase.RESTORING
     missing_user: str = ""
     copies: tuple[str, ...] = ()
+    volume: SourceVolume | None = None
+    source_cluster_id: str = ""
+    authentication: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class InPlace:
+    """The EtcdRestore that is replacing the cluster (docs/adr/0015-restore-in-place.md).
+
+    `other` is the record of the new cluster, except in the phase Starting, when it is that of the old one.
+    `last_revision` is the old cluster's last known one. `progress` and `message` are for users.
+    """
+
+    name: str
+    uid: str
+    phase: InPlacePhase
+    other: MembershipRecord
+    last_revision: int = 0
+    progress: str = ""
+    message: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Replaced:
+    """A cluster that the EtcdRestore `restore_uid` has replaced, with its version and its last known revision."""
+
+    cluster_id: int
+    restore_uid: str
+    version: str
+    last_revision: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +141,9 @@ class MembershipRecord:
 
     `restore` is None if the cluster started empty. `no_backup_at` is then where the store had no backup, empty if none
     was requested. `replaces` are the UIDs of earlier clusters with this name.
+
+    A restore `in_place` ends with another record, which lists the `replaced` clusters, oldest first. `abandoned` are
+    members and their nodes, on which no kubelet has confirmed that they have stopped.
     """
 
     voters: tuple[str, ...] = ()
@@ -106,6 +159,19 @@ class MembershipRecord:
     restore: Restore | None = None
     no_backup_at: str = ""
     replaces: tuple[str, ...] = ()
+    in_place: InPlace | None = None
+    replaced: tuple[Replaced, ...] = ()
+    abandoned: tuple[tuple[str, str], ...] = ()
+
+    @property
+    def named(self) -> frozenset[str]:
+        """All members that may have objects: also former ones."""
+        return frozenset((*self.all_members, *(each.member for each in self.pending_cleanup)))
+
+    @property
+    def is_fenced(self) -> bool:
+        """Whether a restore in place keeps the old members from running."""
+        return self.in_place is not None and self.in_place.phase is not InPlacePhase.PREPARING
 
     @property
     def all_members(self) -> tuple[str, ...]:
@@ -158,11 +224,30 @@ def read_record(status: Json) -> MembershipRecord:
         restore=None if restore is None else _restore(restore, complete="clusterID" in status),
         no_backup_at=saved.get("noBackupAt", ""),
         replaces=tuple(saved.get("replaces", ())),
+        in_place=_in_place(status["inPlace"]) if "inPlace" in status else None,
+        replaced=tuple(
+            Replaced(int(each["clusterID"], 16), each["restoreUID"], each["version"], each["lastRevision"])
+            for each in saved.get("replaced", ())
+        ),
+        abandoned=tuple((each["member"], each["node"]) for each in saved.get("abandoned", ())),
+    )
+
+
+def _in_place(saved: Json) -> InPlace:
+    return InPlace(
+        name=saved["name"],
+        uid=saved["uid"],
+        phase=InPlacePhase(saved["phase"]),
+        other=read_record(saved),
+        last_revision=saved["lastRevision"],
+        progress=saved["progress"],
+        message=saved["message"],
     )
 
 
 def _restore(saved: Json, *, complete: bool) -> Restore:
     """Return the saved restore. If clients can connect, it is `complete`, even if someone has saved an old phase."""
+    volume = saved.get("volume")
     return Restore(
         store_name=saved["storeName"],
         requested_path=saved["requestedPath"],
@@ -174,7 +259,34 @@ def _restore(saved: Json, *, complete: bool) -> Restore:
         phase=RestorePhase.COMPLETE if complete else RestorePhase(saved["phase"]),
         missing_user=saved.get("missingUser", ""),
         copies=tuple(saved.get("copies", ())),
+        volume=volume and SourceVolume(*(volume[name] for name in _VOLUME_FIELDS)),
+        source_cluster_id=saved.get("sourceClusterID", ""),
+        authentication=saved.get("authentication", False),
     )
+
+
+def record_status(record: MembershipRecord) -> Json:
+    """Return the fields of the status in which `record` is saved."""
+    run = record.in_place
+    fields = {
+        "clusterID": hex_id(record.cluster_id) if record.cluster_id is not None and record.accepts_clients else None,
+        "restore": restore_status(record),
+        "membership": membership_status(record),
+        "inPlace": None if run is None else _in_place_status(run),
+    }
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+def _in_place_status(run: InPlace) -> Json:
+    return {
+        "name": run.name,
+        "uid": run.uid,
+        "phase": str(run.phase),
+        "lastRevision": run.last_revision,
+        "progress": run.progress,
+        "message": run.message,
+        **record_status(run.other),
+    }
 
 
 def restore_status(record: MembershipRecord) -> Json | None:
@@ -196,6 +308,12 @@ def restore_status(record: MembershipRecord) -> Json | None:
         fields["missingUser"] = restore.missing_user
     if restore.copies:
         fields["copies"] = list(restore.copies)
+    if restore.volume is not None:
+        fields["volume"] = dict(zip(_VOLUME_FIELDS, astuple(restore.volume), strict=True))
+    if restore.source_cluster_id:
+        fields["sourceClusterID"] = restore.source_cluster_id
+    if restore.authentication:
+        fields["authentication"] = True
     if record.cluster_id is not None and not record.accepts_clients:
         fields["clusterID"] = hex_id(record.cluster_id)
     return fields
@@ -217,5 +335,15 @@ def membership_status(record: MembershipRecord) -> Json:
         "forceSnapshots": record.force_snapshots,
         "noBackupAt": record.no_backup_at,
         "replaces": list(record.replaces),
+        "replaced": [
+            {
+                "clusterID": hex_id(each.cluster_id),
+                "restoreUID": each.restore_uid,
+                "version": each.version,
+                "lastRevision": each.last_revision,
+            }
+            for each in record.replaced
+        ],
+        "abandoned": [{"member": member, "node": node} for member, node in record.abandoned],
     }
     return {"voters": list(record.voters), **{name: value for name, value in fields.items() if value}}

@@ -301,7 +301,14 @@ def an_observation(
         etcd=answers,
         at=at,
         nodes={"node-1": a_node()},
+        kept_cas={IDENTITY.kept_ca_secret: a_kept_ca()} if stage >= Stage.STABLE else {},
     )
+
+
+def a_kept_ca() -> Secret:
+    """Return the copy of the client CA, which the claims of all members own."""
+    copy = a_secret(IDENTITY.kept_ca_secret, _ca_data(IDENTITY.client_ca_secret))
+    return replace(copy, owners=frozenset(a_claim(name).meta.uid for name in MEMBERS))
 
 
 def a_backup(name: str, **changes: Any) -> Backup:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_operator import pki
 from etcd_operator.kube.errors import Refused
 from etcd_operator.kube.port import Precondition
-from etcd_operator.plan.model import Create, CreateCA, Delete, Patch, WriteSecret
+from etcd_operator.plan.model import Create, CreateCA, Delete, KeepCA, Patch, WriteSecret
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY, secret
@@ -37,6 +37,8 @@ class Executor:
                 await change_object(self.kube, self._namespace, step)
             case CreateCA():
                 await self._create_ca(step)
+            case KeepCA():
+                await self._keep_ca(step)
             case WriteSecret():
                 await self._write_certificates(step)
             case _:
@@ -52,11 +54,25 @@ class Executor:
         return Identity(meta.name, self._namespace, meta.uid)
 
     async def _create_ca(self, step: CreateCA) -> None:
-        ca = pki.new_ca(step.common_name, fresh=pki.fresh(), now=self.observed.at)
-        data = {CERTIFICATE: ca.certificate, KEY: ca.key, CA_BUNDLE: ca.certificate}
+        if step.copy_of is None:
+            ca = pki.new_ca(step.common_name, fresh=pki.fresh(), now=self.observed.at)
+            data = {CERTIFICATE: ca.certificate, KEY: ca.key, CA_BUNDLE: ca.certificate}
+        else:
+            data = dict(self.observed.kept_cas[step.copy_of].data)
         await self.kube.create(
             Kind.SECRET, self._namespace, secret(self._identity, step.name, data, labels=step.labels)
         )
+
+    async def _keep_ca(self, step: KeepCA) -> None:
+        data = {key: self._ca_data(step.source, key) for key in (CERTIFICATE, KEY, CA_BUNDLE)}
+        body = secret(self._identity, step.name, data, labels=step.labels)
+        claim = {"apiVersion": Kind.CLAIM.value.api_version, "kind": Kind.CLAIM.value.kind}
+        owners = {"ownerReferences": [{**claim, "name": each.name, "uid": each.uid} for each in step.owners]}
+        if step.target is None:
+            await self.kube.create(Kind.SECRET, self._namespace, {**body, "metadata": body["metadata"] | owners})
+        else:
+            patch = {"metadata": owners, "data": body["data"]}
+            await _patch(self.kube, self._namespace, Kind.SECRET, step.target, patch)
 
     async def _write_certificates(self, step: WriteSecret) -> None:
         data = {key: text.encode() for key, text in step.wanted.texts.items()}

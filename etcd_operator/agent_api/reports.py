@@ -54,6 +54,7 @@ class SavedBackup:
     stored_size: int
     revision: int
     etcd_version: str
+    cluster_id: str = ""
 
     @classmethod
     def parse(cls, document: Any) -> Self:
@@ -67,6 +68,7 @@ class SavedBackup:
             stored_size=_field(manifest, "data.sizeBytes", int),
             revision=_field(manifest, "snapshot.revision", int),
             etcd_version=_field(manifest, "etcd.version", str),
+            cluster_id=_field(manifest, "etcd.clusterID", str, ""),
         )
 
 
@@ -113,6 +115,7 @@ class FoundBackup:
     etcd_version: str = ""
     encrypted: bool = False
     skipped: tuple[str, ...] = ()
+    cluster_id: str = ""
 
     @classmethod
     def parse(cls, document: Any) -> Self:
@@ -129,6 +132,33 @@ class FoundBackup:
             etcd_version=_field(document, "manifest.etcd.version", str),
             encrypted=_field(document, "manifest.data.file", str, "").endswith(".age"),
             skipped=tuple(map(str, _field(document, "skipped", list, []))),
+            cluster_id=_field(document, "manifest.etcd.clusterID", str, ""),
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class VolumeLog:
+    """The log on a member's volume, whose last entry has `term` and `index`. `revision` is that of the database."""
+
+    cluster_id: int
+    term: int
+    index: int
+    revision: int
+    database_bytes: int
+    data_bytes: int
+    modified_at: str
+
+    @classmethod
+    def parse(cls, document: Any) -> Self:
+        """Parse the report of `inspect`."""
+        return cls(
+            cluster_id=int(_field(document, "clusterID", str), 16),
+            term=_field(document, "term", int),
+            index=_field(document, "index", int),
+            revision=_field(document, "revision", int),
+            database_bytes=_field(document, "databaseBytes", int),
+            data_bytes=_field(document, "dataBytes", int),
+            modified_at=_time(document, "modifiedAt"),
         )
 
 
@@ -144,7 +174,7 @@ class Snapshot:
 
     @classmethod
     def parse(cls, document: Any) -> Self:
-        """Parse the report of `fetch`."""
+        """Parse the report of `fetch` or `save-copy`."""
         return cls(
             revision=_field(document, "revision", int),
             alarms=tuple(map(str, _field(document, "alarms", list, []))),
@@ -156,25 +186,31 @@ class Snapshot:
 
 @dataclass(frozen=True, slots=True)
 class Published:
-    """The data on a member's volume after a restore. `earlier` is whether it was there already, and has stayed."""
+    """The data on a member's volume after a restore.
+
+    `earlier` is whether it was there already, and has stayed. `used` is whether etcd may have run on it.
+    """
 
     database_bytes: int
     earlier: bool = False
+    used: bool = False
 
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the report of `etcd_operator.startcheck.publish`."""
-        return cls(_field(document, "databaseBytes", int), _field(document, "earlier", bool, default=False))
+        earlier = _field(document, "earlier", bool, default=False)
+        return cls(_field(document, "databaseBytes", int), earlier, _field(document, "used", bool, earlier))
 
 
 @dataclass(frozen=True, slots=True)
 class RestoreReports:
-    """What the containers of a Pod that finds or restores a backup have reported; None for what none has."""
+    """What the containers of a Pod of a restore have reported; None for what none has."""
 
     found: FoundBackup | None = None
     snapshot: Snapshot | None = None
     published: Published | None = None
     failure: Failure | None = None
+    log: VolumeLog | None = None
 
 
 def _field(document: Any, path: str, kind: Any, default: Any = None) -> Any:

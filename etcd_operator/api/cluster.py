@@ -133,11 +133,20 @@ class IfMissing(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
+class VolumeSource:
+    """The volumes of the cluster with this ID as the source of a restore: the best one, or that of `claim_name`."""
+
+    cluster_id: int
+    claim_name: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class RestoreSettings:
-    """`spec.bootstrap.restore`: the backup with which a new cluster starts.
+    """What a new cluster starts with: `spec.bootstrap.restore`, or with `in_place` the source of an EtcdRestore.
 
     `path` is a path in the EtcdBackupStore; None means that of the backups of a cluster with this name and namespace.
-    The download is stored in a temporary volume of `storage_class_name`, or on the node's disk if that is None.
+    The download is stored in a temporary volume of `storage_class_name`, or on the node's disk if that is None. With
+    `volumes` there is no store.
     """
 
     store_name: str
@@ -146,6 +155,15 @@ class RestoreSettings:
     if_missing: IfMissing = IfMissing.FAIL
     accept_corrupt: bool = False
     storage_class_name: str | None = None
+    in_place: bool = False
+    volumes: VolumeSource | None = None
+
+    def advice(self, field: str) -> str:
+        """Return how a user sets `field`, such as `path`. The source of an EtcdRestore can't be changed."""
+        if not self.in_place:
+            return f"set bootstrap.restore.{field}"
+        inside = "backup." if field in {"path", "identitySecretName"} else ""
+        return f"delete the EtcdRestore, and in a new one set {inside}{field}"
 
 
 @dataclass(frozen=True, slots=True)

@@ -41,7 +41,7 @@ class Phase(Word):
     """The state of a cluster in one word."""
 
     CREATING = "Creating", "It has not bootstrapped yet."
-    RESTORING = "Restoring", "It is being restored from a backup. During the download, the percentage follows."
+    RESTORING = "Restoring", "It is being restored. During the download, the percentage follows."
     RUNNING = "Running", "All members are healthy."
     DEGRADED = "Degraded", "A quorum serves, but something is wrong."
     NO_QUORUM = "NoQuorum", "No quorum serves."
@@ -62,6 +62,12 @@ class Action(Word):
     FIND_BACKUP = "FindBackup", "It looks for the backup with which the cluster starts."
     RESTORE_BACKUP = "RestoreBackup", "It restores the first member from the backup."
     COMPLETE_RESTORE = "CompleteRestore", "Enough members have the restored data, and clients can connect."
+    PREPARE_RESTORE = "PrepareRestore", "It prepares the data for an EtcdRestore, while the members keep running."
+    STOP_CLUSTER = "StopCluster", "It stops all members, because an EtcdRestore replaces them."
+    INSPECT_VOLUMES = "InspectVolumes", "It looks for the volume with the best log."
+    START_CLUSTER = "StartCluster", "The old members have stopped, and the restored ones take their place."
+    CANCEL_RESTORE = "CancelRestore", "The EtcdRestore was deleted: the cluster goes back to its old members."
+    RETIRE_VOLUMES = "RetireVolumes", "It marks the volumes of a replaced cluster, so that etcd never starts on them."
     DISARM_ALARMS = "DisarmAlarms", "It clears alarms of etcd that came with the backup."
     BOOTSTRAP = "Bootstrap", "It waits until the first members agree on a member list."
     RECORD_CLUSTER_ID = "RecordClusterID", "The cluster has bootstrapped, and its ID is saved."
@@ -113,7 +119,7 @@ class Reason(Word):
 
     SERVING = "Serving", "A quorum is healthy, and the client Service has a ready member."
     BOOTSTRAPPING = "Bootstrapping", "The cluster has not bootstrapped yet."
-    RESTORING = "Restoring", "The cluster is being restored from a backup."
+    RESTORING = "Restoring", "The cluster is being restored from a backup or from volumes."
     QUORUM_HEALTHY = "QuorumHealthy", "A quorum of voters is healthy."
     NO_QUORUM = "NoQuorum", "Too few voters are healthy."
     NO_READY_MEMBER = "NoReadyMember", "The client Service has no ready member."
@@ -146,6 +152,8 @@ class WarningReason(Word):
     MEMORY_LIMIT_TOO_LOW = "MemoryLimitTooLow", "A full database doesn't fit into the memory limit."
     UNEVEN_SPREAD = "UnevenSpread", "The loss of one node or zone would cost the quorum."
     RESTORE_IGNORED = "RestoreIgnored", "`bootstrap.restore` was set or changed after the cluster had started."
+    UNUSED_VOLUMES = "UnusedVolumes", "A restore has left volumes, which the operator never deletes."
+    OLD_MEMBERS_MAY_RUN = "OldMembersMayRun", "Members of a replaced cluster may still run on unreachable nodes."
     CLIENT_USER_MISSING = "ClientUserMissing", "The restored etcd doesn't have the user of the client certificate."
 
 
@@ -160,6 +168,8 @@ class BlockReason(Word):
     BACKUP_NOT_FOUND = "BackupNotFound", "The store has no backup at the requested path."
     BACKUP_REJECTED = "BackupRejected", "The backup can't be restored with these settings."
     RESTORE_FAILED = "RestoreFailed", "The Pod that finds or restores the backup has failed."
+    MEMBERS_MAY_RUN = "MembersMayRun", "A restore waits, because members on unreachable nodes may still have a quorum."
+    NO_USABLE_VOLUME = "NoUsableVolume", "A restore from volumes finds none that it can use, or waits for one."
     STATUS_LOST = "StatusLost", "The status lacks what the operator saved there."
     CA_UNUSABLE = "CAUnusable", "A CA is gone, expired or damaged."
     DATA_LOST = "DataLost", "A member's data is gone, or about to be."

@@ -59,4 +59,9 @@ async def observe(
             for name, pod in objects.restore_pods.items()
         },
         store=objects.store,
+        restores=objects.restores,
+        kept_claims=objects.kept_claims,
+        volume_pods=objects.volume_pods,
+        kept_cas=objects.kept_cas,
+        source_backup=objects.source_backup,
     )

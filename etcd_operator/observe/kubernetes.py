@@ -13,18 +13,31 @@ from etcd_operator.kube.errors import NotFound, Refused
 from etcd_operator.observation import Cause, Problem, Unknown, UnownedObject, places_of
 from etcd_operator.observe import parse
 from etcd_operator.observe.backups import Backups
+from etcd_operator.observe.in_place import read_restores, read_source_backup, running_source
 from etcd_operator.observe.restore import parse_restore_pod, read_store
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, CLUSTER_UID
+from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, CLUSTER_UID, KEPT_CA, MARKED, is_replaced
 from etcd_operator.resources.quantity import whole_number
 from etcd_operator.resources.restore_pod import RESTORES
+from etcd_operator.resources.volume_pod import OF_VOLUME
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from etcd_operator.api.backup import StoreSpec
     from etcd_operator.kube.port import Json, Kube
-    from etcd_operator.observation import Backup, Budget, Claim, Cluster, Node, Pod, RestorePod, Secret, Service
+    from etcd_operator.observation import (
+        Backup,
+        Budget,
+        Claim,
+        Cluster,
+        Node,
+        Pod,
+        RestorePod,
+        RestoreRequest,
+        Secret,
+        Service,
+    )
     from etcd_operator.observe.nodes import Nodes
 
 READ_EVENTS_AFTER = timedelta(seconds=10)
@@ -53,6 +66,11 @@ class Objects:
     backups: tuple[Backup, ...] | Unknown = ()
     restore_pods: Mapping[str, RestorePod] = field(default_factory=dict)
     store: StoreSpec | Unknown | None = None
+    restores: tuple[RestoreRequest, ...] | Unknown = ()
+    kept_claims: Mapping[str, Claim] = field(default_factory=dict)
+    volume_pods: Mapping[str, RestorePod] = field(default_factory=dict)
+    kept_cas: Mapping[str, Secret] = field(default_factory=dict)
+    source_backup: Backup | Unknown | None = None
 
 
 async def read(
@@ -70,20 +88,25 @@ async def read(
     `unsaved_nodes` replace the members' last nodes in the status. Raises NotFound if the EtcdCluster is gone, and
     another KubeError if anything couldn't be read.
     """
-    raw, lists = await asyncio.gather(
+    raw, lists, restores = await asyncio.gather(
         kube.get(Kind.CLUSTER, namespace, name),
         asyncio.gather(*(kube.list(kind, namespace, labels=f"{CLUSTER}={name}") for kind in _LISTED)),
+        read_restores(kube, namespace, name),
     )
     uid, cluster = raw["metadata"]["uid"], parse.cluster(raw)
     if unsaved_nodes:
         cluster = replace(cluster, last_nodes={**cluster.last_nodes, **unsaved_nodes})
     by_kind = dict(zip(_LISTED, lists, strict=True))
+    kept_cas = [parse.secret(body) for body in by_kind[Kind.SECRET] if _label(body, KEPT_CA)]
+    by_kind[Kind.SECRET] = [body for body in by_kind[Kind.SECRET] if not _label(body, KEPT_CA)]
     unlabelled = await _unlabelled(kube, cluster, by_kind[Kind.CLAIM])
     by_kind[Kind.CLAIM] = [*by_kind[Kind.CLAIM], *(body for body in unlabelled if _uid_label(body) not in {"", uid})]
     ours = {kind: [body for body in bodies if _is_ours(kind, body, uid)] for kind, bodies in by_kind.items()}
     ours[Kind.CLAIM] += [body for body in unlabelled if _uid_label(body) in {"", uid}]
-    pods = [parse.pod(body) for body in ours[Kind.POD] if not _restores(body)]
-    restore_pods = [parse_restore_pod(body) for body in ours[Kind.POD] if _restores(body)]
+    pods = [parse.pod(body) for body in ours[Kind.POD] if not _label(body, RESTORES)]
+    restore_pods = [parse_restore_pod(body) for body in ours[Kind.POD] if _label(body, RESTORES)]
+    kept = [parse.claim(body) for body in by_kind[Kind.CLAIM] if _is_kept(body, uid)]
+    source = running_source(cluster, restores)
     claims = [parse.claim(body) for body in ours[Kind.CLAIM]]
     with_pod = {pod.member for pod in pods}
     former = (node for member, node in cluster.last_nodes.items() if member not in with_pod)
@@ -91,16 +114,19 @@ async def read(
         *(pod.node for pod in pods),
         *(pod.node for pod in restore_pods),
         *(claim.node for claim in claims),
+        *(claim.node for claim in kept if source is not None or _is_unmarked(claim)),
         *former,
     )
     waiting = [body["metadata"]["uid"] for kind in (Kind.POD, Kind.CLAIM) for body in ours[kind] if _waits(body, now)]
-    causes, known, classes, saved, store = await asyncio.gather(
+    causes, known, classes, saved, store, source_backup = await asyncio.gather(
         _events(kube, namespace, waiting, {claim.meta.uid for claim in claims if claim.expanding}),
         nodes.read(kube, set(filter(None, places)), now=now),
         _classes(kube, cluster, claims),
         (Backups() if backups is None else backups).read(kube, cluster, now=now),
-        read_store(kube, cluster),
+        read_store(kube, cluster, source),
+        read_source_backup(kube, cluster, source, (*claims, *kept)),
     )
+    restore_pods = [replace(pod, problem=pod.problem or causes.get(pod.meta.uid)) for pod in restore_pods]
     crowded = _is_crowded(cluster, pods, known)
     return Objects(
         cluster=cluster,
@@ -121,15 +147,27 @@ async def read(
         classes=classes,
         other_nodes=await nodes.read_any(kube, now=now) if crowded else (),
         backups=saved,
-        restore_pods={
-            pod.meta.name: replace(pod, problem=pod.problem or causes.get(pod.meta.uid)) for pod in restore_pods
-        },
+        restore_pods={pod.meta.name: pod for pod in restore_pods if pod.meta.labels[RESTORES] != OF_VOLUME},
         store=store,
+        restores=restores,
+        kept_claims={claim.meta.name: claim for claim in kept},
+        volume_pods={pod.meta.name: pod for pod in restore_pods if pod.meta.labels[RESTORES] == OF_VOLUME},
+        kept_cas={secret.meta.name: secret for secret in kept_cas},
+        source_backup=source_backup,
     )
 
 
-def _restores(body: Json) -> bool:
-    return RESTORES in body["metadata"].get("labels", {})
+def _label(body: Json, name: str) -> str:
+    return str(body["metadata"].get("labels", {}).get(name, ""))
+
+
+def _is_kept(claim: Json, uid: str) -> bool:
+    """Return whether the claim has data of an earlier or a replaced cluster."""
+    return not _is_ours(Kind.CLAIM, claim, uid) and _data_since(Kind.CLAIM, claim) is not None
+
+
+def _is_unmarked(claim: Claim) -> bool:
+    return is_replaced(claim.meta.labels.get(CLUSTER_UID, "")) and MARKED not in claim.meta.annotations
 
 
 def _data_since(kind: Kind, body: Json) -> datetime | None:
@@ -189,7 +227,7 @@ async def _expands(kube: Kube, name: str) -> bool:
 
 
 def _uid_label(body: Json) -> str:
-    return str(body["metadata"].get("labels", {}).get(CLUSTER_UID, ""))
+    return _label(body, CLUSTER_UID)
 
 
 def _is_ours(kind: Kind, body: Json, uid: str) -> bool:

@@ -82,14 +82,16 @@ def meta(body: Json) -> Meta:
 def cluster(body: Json) -> Cluster:
     """Return the EtcdCluster. Raises KeyError or ValueError if it doesn't match the CRD that this operator knows."""
     status = body.get("status", {})
+    record = read_record(format1.record(status))
+    nodes = {member["name"]: member["node"] for member in status.get("members", ()) if "node" in member}
     return Cluster(
         meta=meta(body),
         namespace=body["metadata"]["namespace"],
         generation=body["metadata"]["generation"],
         spec=ClusterSpec.parse(format1.spec(body["spec"])),
-        record=read_record(format1.record(status)),
+        record=record,
         status=status,
-        last_nodes={member["name"]: member["node"] for member in status.get("members", ()) if "node" in member},
+        last_nodes=dict(record.abandoned) | nodes,
         created=datetime.fromisoformat(body["metadata"]["creationTimestamp"]),
         uses_format1=format1.is_used_by(body),
     )
@@ -114,6 +116,10 @@ def backup(body: Json) -> Backup:
         save_seconds=_seconds(status.get("duration", "")),
         stored_bytes=_bytes(status.get("storedSize", "")),
         restore_seconds=_seconds(test.get("duration", "")),
+        path=status.get("path", ""),
+        store_name=status.get("storeName", ""),
+        revision=status.get("revision", 0),
+        cluster_id=status.get("clusterID", ""),
     )
 
 
@@ -199,7 +205,8 @@ def _moment(text: str | None) -> datetime | None:
 
 def secret(body: Json) -> Secret:
     """Return a Secret with decoded data."""
-    return Secret(meta(body), {key: base64.b64decode(value) for key, value in (body.get("data") or {}).items()})
+    data = {key: base64.b64decode(value) for key, value in (body.get("data") or {}).items()}
+    return Secret(meta(body), data, frozenset(ref["uid"] for ref in body["metadata"].get("ownerReferences", ())))
 
 
 def service(body: Json) -> Service:

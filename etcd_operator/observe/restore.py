@@ -7,26 +7,40 @@ from typing import TYPE_CHECKING
 
 import aiohttp
 
-from etcd_operator.agent_api.reports import Failure, FoundBackup, Published, RestoreReports, Snapshot, read
+from etcd_operator.agent_api.reports import Failure, FoundBackup, Published, RestoreReports, Snapshot, VolumeLog, read
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.kube.errors import NotFound, Refused
 from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
 from etcd_operator.observe import parse
 from etcd_operator.observe.containers import container_error, report_of, unscheduled
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, PROGRESS_PORT, PUBLISH, RESTORE, SPEC_HASH
+from etcd_operator.resources.restore_pod import (
+    COPY,
+    DEFRAGMENT,
+    FETCH,
+    FIND,
+    PROGRESS_PORT,
+    PUBLISH,
+    REPLAY,
+    RESTORE,
+    SPEC_HASH,
+)
+from etcd_operator.resources.volume_pod import INSPECT, MARK
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_operator.api.cluster import Json
+    from etcd_operator.api.cluster import Json, RestoreSettings
     from etcd_operator.kube.port import Kube
     from etcd_operator.observation import Cluster
 
-_OWN = frozenset({FIND, FETCH, RESTORE, DEFRAGMENT, PUBLISH})
+_OWN = frozenset({FIND, COPY, REPLAY, FETCH, RESTORE, DEFRAGMENT, PUBLISH, INSPECT, MARK})
 """All other containers were injected, and may keep running."""
 
-_LAST = frozenset({FIND, PUBLISH})
+_LAST = frozenset({FIND, PUBLISH, INSPECT, MARK})
+
+_CRASHES = 3
+"""How often etcd must have exited on the copy of a volume before the Pod counts as failed."""
 
 _PROGRESS_WITHIN = 0.25
 """Seconds to wait for the progress of a download."""
@@ -37,7 +51,7 @@ def parse_restore_pod(body: Json) -> RestorePod:
     identity, status = parse.meta(body), body.get("status", {})
     statuses = (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ()))
     own = {each["name"]: each for each in statuses if each["name"] in _OWN}
-    over = {name: each["state"]["terminated"] for name, each in own.items() if "terminated" in each.get("state", {})}
+    over = _ends(own)
     failed = [name for name, end in over.items() if end["exitCode"]]
     evicted = status.get("phase") == "Failed" and not failed
     words = f"{status.get('reason', 'Failed')}: {status.get('message', '')}".rstrip(": ") if evicted else ""
@@ -47,15 +61,25 @@ def parse_restore_pod(body: Json) -> RestorePod:
         meta=identity,
         spec_hash=identity.annotations.get(SPEC_HASH, ""),
         reports=restore_reports({name: report_of(end) for name, end in over.items()}),
-        error=container_error(own[failed[0]]) if failed else words,
+        error=container_error({"name": failed[0], "state": {"terminated": over[failed[0]]}}) if failed else words,
         ended=_last_end(body, over) if done else None,
         succeeded=done and not (failed or evicted),
         problem=None if done else _problem(status, own),
-        ip=status.get("podIP") if "running" in own.get(FETCH, {}).get("state", {}) else None,
+        ip=status.get("podIP") if "running" in own.get(FETCH, {}).get("state", {}) and COPY not in own else None,
         ends_by=datetime.fromisoformat(ends_by) if ends_by else None,
         node=body["spec"].get("nodeName"),
         failed_container=failed[0] if failed else None,
     )
+
+
+def _ends(own: Mapping[str, Json]) -> dict[str, Json]:
+    """Return how containers have ended. The etcd that replays a copy is restarted, and is killed in the end."""
+    over = {name: each["state"]["terminated"] for name, each in own.items() if "terminated" in each.get("state", {})}
+    over.pop(REPLAY, None)
+    replay = own.get(REPLAY, {})
+    if replay.get("restartCount", 0) >= _CRASHES and FETCH not in over and "terminated" in replay.get("lastState", {}):
+        over[REPLAY] = replay["lastState"]["terminated"]
+    return over
 
 
 def restore_reports(documents: Mapping[str, Json]) -> RestoreReports:
@@ -65,6 +89,7 @@ def restore_reports(documents: Mapping[str, Json]) -> RestoreReports:
         snapshot=read(Snapshot.parse, documents.get(FETCH)),
         published=read(Published.parse, documents.get(PUBLISH)),
         failure=next(filter(None, (read(Failure.parse, each) for each in documents.values())), None),
+        log=read(VolumeLog.parse, documents.get(INSPECT)),
     )
 
 
@@ -87,20 +112,16 @@ def _problem(status: Json, own: dict[str, Json]) -> Problem | None:
     return None
 
 
-async def read_store(kube: Kube, cluster: Cluster) -> StoreSpec | Unknown | None:
+async def read_store(
+    kube: Kube, cluster: Cluster, in_place: RestoreSettings | None = None
+) -> StoreSpec | Unknown | None:
     """Return the EtcdBackupStore while the cluster may need it; None if it doesn't.
 
-    `Unknown` if there is none, or if the API server rejects the request. Raises another KubeError if it couldn't be
-    read.
+    `in_place` is the source of the EtcdRestore that runs. `Unknown` if there is no such store, or if the API server
+    rejects the request. Raises another KubeError if it couldn't be read.
     """
-    record, wanted = cluster.record, cluster.spec.bootstrap.restore
-    if record.bootstrapped:
-        return None
-    if record.restore is not None:
-        name = record.restore.store_name
-    elif wanted is not None and not record.voters:
-        name = wanted.store_name
-    else:
+    name = _store_name(cluster) if in_place is None else in_place.store_name
+    if not name:
         return None
     try:
         return StoreSpec.parse((await kube.get(Kind.STORE, cluster.namespace, name))["spec"])
@@ -108,6 +129,15 @@ async def read_store(kube: Kube, cluster: Cluster) -> StoreSpec | Unknown | None
         return Unknown(f"there is no EtcdBackupStore {name} in this namespace: create it, or correct storeName")
     except Refused as error:
         return Unknown(f"EtcdBackupStore {name}: {error.message}")
+
+
+def _store_name(cluster: Cluster) -> str:
+    record, wanted = cluster.record, cluster.spec.bootstrap.restore
+    if record.bootstrapped:
+        return ""
+    if record.restore is not None:
+        return record.restore.store_name
+    return wanted.store_name if wanted is not None and not record.voters else ""
 
 
 async def download_progress(ip: str) -> int | None:

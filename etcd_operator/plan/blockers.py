@@ -72,7 +72,8 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
     membership = state.membership
     if membership is None:
         message = (
-            "no quorum of members responds, so the operator adds, removes and replaces no member, and deletes no data"
+            "no quorum of members responds, so the operator adds, removes and replaces no member, and deletes no data; "
+            "status.recovery has the ways out"
         )
         reason = BlockReason.NO_QUORUM
         if isinstance(state.observed.etcd.members, Unauthorized):

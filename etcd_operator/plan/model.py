@@ -68,11 +68,24 @@ class Delete:
 
 @dataclass(frozen=True, slots=True)
 class CreateCA:
-    """Create a CA for the cluster and store it in a Secret."""
+    """Create a CA for the cluster and store it in a Secret. With `copy_of`, it is the CA that this Secret has kept."""
 
     name: str
     common_name: str
     labels: dict[str, str]
+    why: str
+    copy_of: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class KeepCA:
+    """Copy the CA in the Secret `source` to one that the claims `owners` own. `target` is that Secret, if it exists."""
+
+    name: str
+    source: str
+    labels: dict[str, str]
+    owners: tuple[Meta, ...]
+    target: Meta | None
     why: str
 
 
@@ -170,7 +183,7 @@ MembershipChange = AddLearner | Promote | Remove
 
 EtcdStep = MembershipChange | MoveLeader | Downgrade | DisarmAlarms
 
-Step = Create | Patch | Delete | CreateCA | WriteSecret | EtcdStep
+Step = Create | Patch | Delete | CreateCA | KeepCA | WriteSecret | EtcdStep
 """Steps on etcd run only if its member list is still the one that was observed."""
 
 

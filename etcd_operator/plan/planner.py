@@ -1,5 +1,7 @@
 """Decides what the operator does now, by the rules below in their order of priority.
 
+While an EtcdRestore replaces the cluster, in_place/ decides which of the two clusters they are applied to.
+
 The first of these rules that returns a plan decides alone. Most of them only save a decision to the status, so that the
 next reconcile can act on it.
 
@@ -17,23 +19,27 @@ next reconcile can act on it.
 | 10 | complete_restore | clients can connect before other members join |
 | 11 | select_members | who joins and who is removed is saved before the first step for it |
 | 12 | set_version | the version of new Pods is saved before one is created |
+| 13 | forget_abandoned | it only ends a warning |
 
 Otherwise these rules act together. A step that Kubernetes rejects for one of them doesn't stop the others. Each looks
 only at what was observed, and none relies on another one's step in the same plan.
 
 | priority | rule | what it waits for |
 | --- | --- | --- |
-| 13 | clean_up | etcd no longer lists the member |
-| 14 | apply_objects | nothing |
-| 15 | write_secrets | the CA of each certificate |
-| 16 | set_claim_owner | nothing |
-| 17 | expand_volumes | the previous volume |
-| 18 | restore_first_member | the claim of the member |
-| 19 | disarm_alarms | a leader |
-| 20 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
-| 21 | ensure_pods | the Service, Secret and claim of the member |
-| 22 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
-| 23 | back_up | nothing: Jobs take the backups |
+| 14 | clean_up | etcd no longer lists the member |
+| 15 | apply_objects | nothing |
+| 16 | write_secrets | the CA of each certificate |
+| 17 | set_claim_owner | nothing |
+| 18 | expand_volumes | the previous volume |
+| 19 | restore_first_member | the claim of the member |
+| 20 | disarm_alarms | a leader |
+| 21 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
+| 22 | ensure_pods | the Service, Secret and claim of the member |
+| 23 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
+| 24 | back_up | nothing: Jobs take the backups |
+| 25 | retire_volumes | a claim of the restored cluster is labelled with its ID |
+
+With nothing else to do, keep_client_ca updates the copy of the client CA.
 
 check.py rejects a plan with a second disruption or a second change of the record.
 """
@@ -47,9 +53,10 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.check import checked
 from etcd_operator.plan.disruptions import disruptions
+from etcd_operator.plan.in_place.phases import restore_in_place
 from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
 from etcd_operator.plan.rules.backups import back_up
-from etcd_operator.plan.rules.certificates import write_secrets
+from etcd_operator.plan.rules.certificates import keep_client_ca, write_secrets
 from etcd_operator.plan.rules.cleanup import clean_up
 from etcd_operator.plan.rules.desired_members import select_members, sync_membership
 from etcd_operator.plan.rules.lifecycle import initialize, record_cluster_id, stay_hibernated, stop_all
@@ -64,6 +71,7 @@ from etcd_operator.plan.rules.restore import (
     restore_first_member,
     select_backup,
 )
+from etcd_operator.plan.rules.retired import forget_abandoned, retire_volumes
 from etcd_operator.plan.rules.upgrades import set_version
 from etcd_operator.plan.state import ClusterState
 
@@ -110,6 +118,7 @@ ALONE: tuple[Callable[[ClusterState], Plan | None], ...] = (
     complete_restore,
     select_members,
     set_version,
+    forget_abandoned,
 )
 
 TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
@@ -124,6 +133,7 @@ TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
     ensure_pods,
     disrupt,
     back_up,
+    retire_volumes,
 )
 
 
@@ -134,6 +144,11 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     step is planned from a read that failed. Raises ConflictingPlansError if rules contradict each other.
     """
     state = ClusterState(observed, start_check, entropy)
+    decision = restore_in_place(state, _manage)
+    return _manage(state) if decision is None else checked(state, [decision])
+
+
+def _manage(state: ClusterState) -> Plan:
     for rule in ALONE:
         decision = rule(state)
         if decision is not None:
@@ -146,6 +161,8 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
         return replace(checked(state, decisions), blocked=against)
     if against:
         return Plan(Action.BLOCKED, against[0].message, state.record, blocked=against, requeue_after=REQUEUE_STABLE)
-    return wait_for_members(state) or Plan(
-        Action.STABLE, "everything is as specified", state.record, requeue_after=REQUEUE_STABLE
+    return (
+        wait_for_members(state)
+        or keep_client_ca(state)
+        or Plan(Action.STABLE, "everything is as specified", state.record, requeue_after=REQUEUE_STABLE)
     )

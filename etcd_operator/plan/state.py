@@ -28,6 +28,21 @@ REQUEUE_SOON = 0.25
 """Seconds between two reconciles while etcd changes: Kubernetes sends no event when a learner has caught up."""
 
 
+@dataclass(frozen=True, slots=True)
+class Takeover:
+    """What the rules must know about the other cluster during a restore in place, whose objects they don't see.
+
+    `names` are taken. The new revision is at least `revision`. With `keeps_cas`, no CA may be created. `client_ca` is
+    the Secret with an earlier cluster's CA. `version` is that of the members whose volumes are the source.
+    """
+
+    names: frozenset[str] = frozenset()
+    revision: int = 0
+    keeps_cas: bool = False
+    client_ca: str | None = None
+    version: str | None = None
+
+
 @dataclass(frozen=True)
 class ClusterState:
     """One cluster at one moment, as all rules see it. New names are derived from `entropy`."""
@@ -37,6 +52,7 @@ class ClusterState:
     observed: Observation
     start_check: OperatorImage
     entropy: bytes
+    takeover: Takeover = Takeover()
 
     @cached_property
     def identity(self) -> Identity:
@@ -148,6 +164,8 @@ class ClusterState:
             *observed.claims,
             *observed.secrets,
             *observed.services,
+            *observed.kept_claims,
+            *self.takeover.names,
         }
 
 

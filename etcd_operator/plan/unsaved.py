@@ -14,8 +14,8 @@ that, only those steps run that need no new record: they restore what the member
 | change etcd's members, leader or data format | no | the next reconcile must know about it after a crash |
 | restart members | no | it isn't urgent, and the status couldn't show it |
 
-Nothing runs before clients can connect, nor while the cluster is deleted, paused or hibernated, or while an unowned
-object has one of its names.
+Nothing runs before clients can connect, nor while the cluster is deleted, paused or hibernated, while an unowned
+object has one of its names, or once a restore in place has begun to stop the members.
 """
 
 from __future__ import annotations
@@ -46,6 +46,8 @@ def repair(observed: Observation, *, start_check: OperatorImage, entropy: bytes)
     """Return the steps that restore the observed cluster without a new record. The arguments are those of `plan`."""
     state = ClusterState(observed, start_check, entropy)
     if not state.record.accepts_clients or state.spec.replicas == 0 or check_preconditions(state) is not None:
+        return ()
+    if state.record.is_fenced:
         return ()
     decisions = (rule(state) for rule in _RULES)
     steps = (step for decision in decisions if decision is not None for step in decision.steps)

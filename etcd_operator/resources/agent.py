@@ -32,20 +32,24 @@ _RESULT = "--result-file=/dev/termination-log"
 def agent_container(
     name: str,
     arguments: Iterable[str],
-    store: StoreSpec,
+    store: StoreSpec | None,
     agent: OperatorImage,
     *,
     resources: Json,
     mounts: Iterable[Json] = (),
 ) -> Json:
     """Return a container that runs `etcd-backup` and reports its result as the termination message."""
-    ca = () if store.ca_secret_name is None else ({"name": "store-ca", "mountPath": _CA, "readOnly": True},)
+    ca = (
+        ()
+        if store is None or store.ca_secret_name is None
+        else ({"name": "store-ca", "mountPath": _CA, "readOnly": True},)
+    )
     return {
         **container(name, agent.reference, agent.pull_policy, resources),
         "command": ["etcd-backup"],
         # Kubernetes would replace $(AWS_SECRET_ACCESS_KEY) in a user's value with the credentials.
-        "args": [each.replace("$", "$$") for each in (*arguments, *_location(store), _RESULT)],
-        "env": list(_credentials(store)),
+        "args": [each.replace("$", "$$") for each in (*arguments, *(_location(store) if store else ()), _RESULT)],
+        "env": list(_credentials(store)) if store else [],
         "volumeMounts": [*mounts, *ca],
     }
 
@@ -66,7 +70,7 @@ def container(name: str, reference: str, pull_policy: str, resources: Json) -> J
     }
 
 
-def agent_pod(store: StoreSpec, pull_secrets: Iterable[str]) -> Json:
+def agent_pod(store: StoreSpec | None, pull_secrets: Iterable[str]) -> Json:
     """Return the fields of a Pod's spec that all Pods with the agent have in common."""
     pod: Json = {
         "restartPolicy": "Never",
@@ -81,7 +85,7 @@ def agent_pod(store: StoreSpec, pull_secrets: Iterable[str]) -> Json:
         },
         "imagePullSecrets": [{"name": name} for name in dict.fromkeys(pull_secrets)],
     }
-    if store.service_account_name is not None:
+    if store is not None and store.service_account_name is not None:
         pod["serviceAccountName"] = store.service_account_name
     return pod
 

@@ -44,6 +44,13 @@ def upgrade_backup(identity: Identity, version: str, at: datetime, *, restore_te
     return body
 
 
+def backup_after_restore(identity: Identity, cluster_id: str, at: datetime, *, restore_test: bool) -> Json:
+    """Return the first EtcdBackup of a cluster that has replaced another one. The retention applies to it."""
+    body = _backup(identity, f"{identity.name}-restored-{cluster_id}", {SLOT: timestamp(at)})
+    body["spec"]["restoreTest"] = restore_test
+    return body
+
+
 def _backup(identity: Identity, name: str, annotations: dict[str, str]) -> Json:
     return {
         "apiVersion": Kind.BACKUP.value.api_version,

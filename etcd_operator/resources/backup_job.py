@@ -16,6 +16,7 @@ from etcd_operator.agent_api.restored import restore_arguments, serve_arguments
 from etcd_operator.api import GROUP
 from etcd_operator.api.cluster import ClientTLS
 from etcd_operator.api.times import duration_text
+from etcd_operator.etcd.errors import hex_id
 from etcd_operator.resources.agent import (
     LOST_NODE,
     agent_container,
@@ -141,7 +142,7 @@ def _pod(
     path = store_path(identity, observed.backup.meta.name)
     save = [*_save(observed, cluster, settings), *([f"--prepare={_WORK}"] if observed.spec.restore_test else [])]
     check = ["check", path, _WORK, f"--timeout={duration_text(settings.timeout)}"]
-    prune = ["prune", path.rpartition("/")[0], *_retention(settings)]
+    prune = ["prune", path.rpartition("/")[0], *_retention(settings), *_source_of_restore(cluster)]
     recipients = (f"--recipient={key}" for key in store.recipients)
     agent_of = partial(agent_container, store=store, agent=agent, resources=settings.resources)
     work = {"name": "work", "mountPath": _WORK}
@@ -180,7 +181,9 @@ def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSetting
     if cluster.record.restore is not None:
         # An empty cluster doesn't continue the data of those that it replaces.
         yield from (f"--replaces={uid}" for uid in cluster.record.replaces)
-        yield f"--restored-from={cluster.record.restore.path}"
+        if cluster.record.restore.volume is None:
+            yield f"--restored-from={cluster.record.restore.path}"
+    yield from (f"--replaces-cluster-id={hex_id(each.cluster_id)}" for each in cluster.record.replaced)
     yield f"--endpoints={','.join(members)}"
     yield f"--timeout={duration_text(settings.timeout)}"
     yield f"--context={json.dumps({'spec': observed.cluster_spec}, separators=(',', ':'))}"
@@ -199,6 +202,13 @@ def _retention(settings: BackupSettings) -> list[str]:
     if settings.retention is None:
         return ["--keep-all"]
     return [f"--keep-{period}={count}" for period, count in sorted(settings.retention.items())]
+
+
+def _source_of_restore(cluster: Cluster) -> list[str]:
+    """Keep the backup of a restore in place that is still being prepared: it may be downloaded again."""
+    run = cluster.record.in_place
+    restore = None if run is None else run.other.restore
+    return [] if restore is None or restore.volume is not None else [f"--keep-path={restore.path}"]
 
 
 def _restore(spec: ClusterSpec, settings: BackupSettings) -> Json:

@@ -22,6 +22,7 @@ class Kind(Enum):
 
     CLUSTER = Resource(API_VERSION, "EtcdCluster", "etcdclusters")
     BACKUP = Resource(API_VERSION, "EtcdBackup", "etcdbackups")
+    RESTORE = Resource(API_VERSION, "EtcdRestore", "etcdrestores")
     STORE = Resource(API_VERSION, "EtcdBackupStore", "etcdbackupstores")
     JOB = Resource("batch/v1", "Job", "jobs")
     POD = Resource("v1", "Pod", "pods")

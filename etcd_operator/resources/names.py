@@ -67,6 +67,11 @@ class Identity:
         return f"{self.name}-peer-ca"
 
     @property
+    def kept_ca_secret(self) -> str:
+        """The copy of the client CA, which outlives the EtcdCluster together with its claims."""
+        return f"{self.name}-client-ca-{self.uid[:8]}"
+
+    @property
     def client_ca_secret(self) -> str:
         """The Secret of the CA for the client port."""
         return f"{self.name}-client-ca"

@@ -21,6 +21,15 @@ MEMBER = f"{GROUP}/member"
 CLUSTER_ID = f"{GROUP}/cluster-id"
 """The label of a claim that has data of a cluster to which clients could write: etcd's cluster ID in hexadecimal."""
 
+KEPT_CA = f"{GROUP}/kept-ca"
+"""The label of the Secret with a copy of the client CA. The claims own it, not the EtcdCluster."""
+
+CREATED_FOR = f"{GROUP}/created-for"
+"""The annotation of a claim with the name of the EtcdRestore during which it was created."""
+
+MARKED = f"{GROUP}/marked"
+"""The annotation of a replaced cluster's claim on whose volume etcd can't start."""
+
 SERVING = f"{GROUP}/serving"
 """Marks the Pods of voters that serve clients. The operator adds it to running Pods; no builder sets it.
 
@@ -66,6 +75,11 @@ def cluster_labels(identity: Identity) -> dict[str, str]:
 def member_labels(identity: Identity, member: str) -> dict[str, str]:
     """Return the labels of all objects of a member."""
     return {**cluster_labels(identity), MEMBER: member}
+
+
+def is_replaced(cluster_uid: str) -> bool:
+    """Return whether this value of the label is `UID.clusterID`: that of a claim whose cluster a restore replaced."""
+    return "." in cluster_uid
 
 
 def serving_label() -> dict[str, str]:

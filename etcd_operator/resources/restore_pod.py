@@ -1,17 +1,19 @@
-"""Builds the Pods that restore a new cluster from a backup: one finds it, and one restores it for the first member.
+"""Builds the Pods that restore a new cluster: one finds the backup, and one restores the first member.
 
 The second Pod has the name of the member, so that etcd can't run on the same volume. Its containers download the
 snapshot, let `etcdutl` create a data directory next to the member's own, and then move it there
-(etcd_operator/startcheck/publish.py). So a data directory is complete, or etcd doesn't start on it.
+(etcd_operator/startcheck/publish.py). So a data directory is complete, or etcd doesn't start on it. If the source is
+a volume, the snapshot is that of an etcd that replays a copy of it.
 """
 
 from __future__ import annotations
 
 import hashlib
 import json
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_operator.agent_api.restored import restore_arguments
+from etcd_operator.agent_api.restored import REPLAY_ENVIRONMENT, replay_arguments, restore_arguments
 from etcd_operator.api import GROUP
 from etcd_operator.resources.agent import LOST_NODE, agent_container, agent_pod, container, store_volumes, work_volume
 from etcd_operator.resources.flags import DATA_DIR
@@ -25,7 +27,7 @@ from etcd_operator.startcheck.publish import RESTORED_PREFIX
 if TYPE_CHECKING:
     from etcd_operator.api.backup import StoreSpec
     from etcd_operator.api.cluster import ClusterSpec, Json, RestoreSettings
-    from etcd_operator.record import Restore
+    from etcd_operator.record import Restore, SourceVolume
     from etcd_operator.resources.names import Identity
     from etcd_operator.resources.pod import OperatorImage
 
@@ -37,6 +39,14 @@ SPEC_HASH = f"{GROUP}/applied-settings"
 
 FIND, FETCH, RESTORE, DEFRAGMENT, PUBLISH = "find", "fetch", "restore", "defragment", "publish"
 """The containers. Kubernetes runs the last one when all others have succeeded."""
+
+COPY, REPLAY = "copy", "replay"
+"""The containers that run before these if the source is a volume. The second one is a sidecar."""
+
+SOURCE_DIR = "/source/data"
+"""The data directory of a volume that is mounted with SOURCE_MOUNT."""
+
+SOURCE_MOUNT = {"name": "source", "mountPath": "/source", "readOnly": True}
 
 PROGRESS_PORT = METRICS_PORT
 """Where the download reports its progress, as JSON."""
@@ -73,7 +83,7 @@ def find_pod(
         "containers": [find],
         "volumes": list(store_volumes(store)),
     }
-    return _body(identity, identity.restore_pod, pod)
+    return pod_body(identity, identity.restore_pod, pod)
 
 
 def restore_pod(
@@ -85,13 +95,73 @@ def restore_pod(
     store: StoreSpec,
     agent: OperatorImage,
 ) -> Json:
-    """Return the Pod that restores `member`, the first of the cluster, on its volume."""
-    resources, secret = _resources(spec), settings.identity_secret_name
+    """Return the Pod that restores `member`, the first of the cluster, from a backup."""
+    secret = settings.identity_secret_name
     fetch = ["fetch", restore.path, _SNAPSHOT, "--force", "--timeout=24h", f"--progress-port={PROGRESS_PORT}"]
     mounts: list[Json] = [_MOUNT, VOLUME_MOUNT]
     if secret is not None:
         fetch.append(f"--identity={_IDENTITY}/{IDENTITY_KEY}")
         mounts.append({"name": "identity", "mountPath": _IDENTITY, "readOnly": True})
+    download = agent_container(FETCH, fetch, store, agent, resources=_resources(spec), mounts=mounts)
+    volumes = [
+        work_volume(settings.storage_class_name, restore.size + restore.size // 10),
+        *store_volumes(store),
+        *([{"name": "identity", "secret": {"secretName": secret, "defaultMode": 0o440}}] if secret else []),
+    ]
+    return _restoring(identity, spec, member, restore, store, agent, [_after_cleanup(download)], volumes)
+
+
+def replay_pod(
+    identity: Identity,
+    spec: ClusterSpec,
+    member: str,
+    restore: Restore,
+    source: SourceVolume,
+    settings: RestoreSettings,
+    agent: OperatorImage,
+    *,
+    version: str,
+) -> Json:
+    """Return the Pod that restores `member` from the volume `source`, on a copy of which etcd `version` runs."""
+    resources = _resources(spec)
+    expected = (f"--cluster-id={restore.source_cluster_id}", f"--at-least={source.term}/{source.index}")
+    mounts: list[Json] = [_MOUNT, VOLUME_MOUNT, SOURCE_MOUNT]
+    copy = agent_container(
+        COPY, ["copy-volume", SOURCE_DIR, _WORK, *expected], None, agent, resources=resources, mounts=mounts
+    )
+    replay = {
+        **container(REPLAY, image(replace(spec, version=version)), spec.image.pull_policy, resources),
+        "restartPolicy": "Always",
+        "command": [ETCD],
+        "args": list(replay_arguments(f"{_WORK}/data", _WORK)),
+        "env": [{"name": name, "value": value} for name, value in REPLAY_ENVIRONMENT.items()],
+        "workingDir": _WORK,
+        "volumeMounts": [_MOUNT],
+    }
+    save = agent_container(
+        FETCH, ["save-copy", _WORK, _SNAPSHOT, "--timeout=24h"], None, agent, resources=resources, mounts=[_MOUNT]
+    )
+    # The database grows while the log is replayed, and is then there a second time as a snapshot.
+    volumes = [work_volume(settings.storage_class_name, 3 * source.size), source_volume(source.claim)]
+    return _restoring(identity, spec, member, restore, None, agent, [_after_cleanup(copy), replay, save], volumes)
+
+
+def source_volume(claim: str) -> Json:
+    """Return the volume for SOURCE_MOUNT. It is read-only, so the kubelet doesn't even change its files' group."""
+    return {"name": "source", "persistentVolumeClaim": {"claimName": claim, "readOnly": True}}
+
+
+def _restoring(
+    identity: Identity,
+    spec: ClusterSpec,
+    member: str,
+    restore: Restore,
+    store: StoreSpec | None,
+    agent: OperatorImage,
+    before: list[Json],
+    volumes: list[Json],
+) -> Json:
+    """Return the Pod that restores the snapshot which the containers `before` have written."""
     full = restore.size * 10 >= tuning(spec).quota * 9
     place = placement(identity, spec, ())
     pod = {
@@ -99,20 +169,15 @@ def restore_pod(
         **place,
         "tolerations": [*LOST_NODE, *place["tolerations"]],
         "initContainers": [
-            _after_cleanup(agent_container(FETCH, fetch, store, agent, resources=resources, mounts=mounts)),
+            *before,
             _etcdutl(RESTORE, spec, _restore_arguments(identity, spec, member, restore)),
             # A database that has almost reached its quota must shrink before etcd accepts large writes again.
             *([_etcdutl(DEFRAGMENT, spec, ("defrag", f"--data-dir={_RESTORED}"))] if full else []),
         ],
         "containers": [_publish(spec, member, agent)],
-        "volumes": [
-            {"name": "data", "persistentVolumeClaim": {"claimName": member}},
-            work_volume(settings.storage_class_name, restore.size + restore.size // 10),
-            *store_volumes(store),
-            *([{"name": "identity", "secret": {"secretName": secret, "defaultMode": 0o440}}] if secret else []),
-        ],
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": member}}, *volumes],
     }
-    return _body(identity, member, pod)
+    return pod_body(identity, member, pod)
 
 
 def _after_cleanup(container: Json) -> Json:
@@ -161,8 +226,9 @@ def _resources(spec: ClusterSpec) -> Json:
     return {**resources, "limits": {**limits, "memory": _AGENT_MEMORY}}
 
 
-def _body(identity: Identity, name: str, pod: Json) -> Json:
-    labels = {**cluster_labels(identity), RESTORES: "true"}
+def pod_body(identity: Identity, name: str, pod: Json, *, label: str = "true") -> Json:
+    """Return a Pod of a restore with the spec `pod`. `label` is the value of RESTORES."""
+    labels = {**cluster_labels(identity), RESTORES: label}
     about = metadata(identity, name, labels)
     spec_hash = hashlib.sha256(json.dumps(pod, sort_keys=True).encode()).hexdigest()[:16]
     return {

@@ -24,6 +24,7 @@ from etcd_operator.plan.model import (
     Create,
     CreateCA,
     Delete,
+    KeepCA,
     ObjectReference,
     Patch,
     WriteSecret,
@@ -248,10 +249,10 @@ class Reconciler(ABC, Generic[Observed]):
         return True
 
 
-_ON_KUBERNETES = Create | Patch | Delete | CreateCA | WriteSecret
+_ON_KUBERNETES = Create | Patch | Delete | CreateCA | KeepCA | WriteSecret
 
 
-def _object(step: Create | Patch | Delete | CreateCA | WriteSecret) -> ObjectReference:
+def _object(step: Create | Patch | Delete | CreateCA | KeepCA | WriteSecret) -> ObjectReference:
     kind = step.kind if isinstance(step, Create | Patch | Delete) else Kind.SECRET
     return ObjectReference(kind.value.kind, step.name)
 
@@ -265,6 +266,7 @@ def _key(step: Step) -> tuple[str, str]:
 
 _VERBS = {
     "CreateCA": "create",
+    "KeepCA": "write",
     "WriteSecret": "write",
     "AddLearner": "add learner",
     "MoveLeader": "transfer leadership to",

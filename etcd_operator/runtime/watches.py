@@ -110,6 +110,8 @@ def _registry(workers: Mapping[Kind, Workers]) -> kopf.OperatorRegistry:
         kopf.on.event(group, "v1", plural, registry=registry)(object_changed)
     if Kind.BACKUP in workers:
         _watch_backups(registry, workers)
+    if Kind.RESTORE in workers:
+        _watch_restores(registry, workers)
     return registry
 
 
@@ -127,6 +129,20 @@ def _watch_backups(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Worke
 
     kopf.on.event(GROUP, VERSION, "etcdbackups", registry=registry)(backup_changed)
     kopf.on.event(*JOBS, registry=registry)(job_changed)
+
+
+def _watch_restores(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Workers]) -> None:
+    async def restore_changed(
+        namespace: str | None, name: str | None, body: kopf.Body, event: kopf.RawEvent, **_: Any
+    ) -> None:
+        _wake(workers, Kind.CLUSTER, namespace, body.get("spec", {}).get("clusterName"), event)
+        _wake(workers, Kind.RESTORE, namespace, name, event)
+
+    async def progressed(namespace: str | None, status: kopf.Status, event: kopf.RawEvent, **_: Any) -> None:
+        _wake(workers, Kind.RESTORE, namespace, status.get("inPlace", {}).get("name"), event)
+
+    kopf.on.event(GROUP, VERSION, "etcdrestores", registry=registry)(restore_changed)
+    kopf.on.event(GROUP, VERSION, "etcdclusters", registry=registry)(progressed)
 
 
 def _wake(

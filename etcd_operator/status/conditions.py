@@ -67,7 +67,7 @@ def _available(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.AVAILABLE
     if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
-    if not plan.record.accepts_clients:
+    if not plan.record.accepts_clients or plan.record.is_fenced:
         return _Finding(kind, FALSE, *_not_started(plan))
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
@@ -76,14 +76,18 @@ def _available(observed: Observation, plan: Plan, state: Health) -> _Finding:
 
 def _not_started(plan: Plan) -> tuple[Reason, str]:
     """Return why clients can't connect yet."""
+    if (run := plan.record.in_place) is not None:
+        return Reason.RESTORING, f"EtcdRestore {run.name} is replacing the cluster: {run.phase}"
     if is_restoring(plan):
         return Reason.RESTORING, "the cluster is being restored from a backup"
     return Reason.BOOTSTRAPPING, NOT_BOOTSTRAPPED
 
 
 def is_restoring(plan: Plan) -> bool:
-    """Return whether the cluster starts from a backup that isn't restored yet."""
-    return not plan.record.accepts_clients and (plan.record.restore is not None or plan.action is Action.FIND_BACKUP)
+    """Return whether the cluster starts from data that isn't restored yet, or has stopped for a restore."""
+    record = plan.record
+    has_source = record.restore is not None or record.in_place is not None or plan.action is Action.FIND_BACKUP
+    return record.is_fenced or (has_source and not record.accepts_clients)
 
 
 def _served(observed: Observation, state: Health) -> tuple[str, Reason, str]:
@@ -105,7 +109,7 @@ def _has_quorum(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.HAS_QUORUM
     if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
-    if not plan.record.accepts_clients:
+    if not plan.record.accepts_clients or plan.record.is_fenced:
         return _Finding(kind, FALSE, *_not_started(plan))
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
@@ -130,7 +134,7 @@ def _degraded(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.DEGRADED
     if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
-    if not observed.cluster.record.accepts_clients:
+    if not observed.cluster.record.accepts_clients or plan.record.is_fenced:
         return _Finding(kind, FALSE, *_not_started(plan))
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)

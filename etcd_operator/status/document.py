@@ -15,7 +15,7 @@ from etcd_operator.api.conditions import Phase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
-from etcd_operator.record import membership_status, restore_status
+from etcd_operator.record import record_status
 from etcd_operator.resources.names import Identity, cluster_endpoint
 from etcd_operator.resources.ownership import CLUSTER_UID, SERVING, TRUE
 from etcd_operator.resources.quantity import quantity
@@ -24,6 +24,7 @@ from etcd_operator.status.backups import backup_health
 from etcd_operator.status.conditions import conditions, degraded_reason, is_restoring
 from etcd_operator.status.health import health, is_hibernated, member_phase, members
 from etcd_operator.status.last_known import of_all, of_member
+from etcd_operator.status.recovery import recovery
 from etcd_operator.status.warnings import warnings
 
 if TYPE_CHECKING:
@@ -60,8 +61,7 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "ready": f"{state.healthy}/{cluster.spec.replicas}",
         "selector": f"{CLUSTER_UID}={cluster.meta.uid},{SERVING}={TRUE}",
         "version": _version(observed),
-        "clusterID": hex_id(record.cluster_id) if record.cluster_id is not None and record.accepts_clients else None,
-        "restore": restore_status(record),
+        **record_status(record),
         "leader": leader,
         "endpoints": cluster_endpoint(identity, cluster.spec.tls),
         "clientService": identity.client_service,
@@ -72,7 +72,7 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(observed)] or None,
         "backup": backup_health(observed).to_json() or None,
         "lastKnownRevision": of_all(memory, cluster.status) if lost else None,
-        "membership": membership_status(record),
+        "recovery": recovery(observed, plan, memory),
         "members": entries,
         "phase": str(phase),
         "plan": _plan(cluster.status.get("plan", {}), plan, blocked, at=observed.at),

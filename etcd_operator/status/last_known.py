@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
+from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.api.times import timestamp
 from etcd_operator.observation import Unknown
 
@@ -109,8 +110,11 @@ class LastKnownState:
         cluster = observed.cluster.meta.uid
         if cluster != self._cluster:
             self._cluster, self.last, self.highest = cluster, {}, None
+        # The revisions of a restore that may still be cancelled would hide those of the old cluster.
+        run = observed.cluster.record.in_place
+        is_tentative = run is not None and run.phase in {InPlacePhase.STARTING, InPlacePhase.CANCELLING}
         for name, view in observed.etcd.views.items():
-            if isinstance(view.status, Unknown):
+            if isinstance(view.status, Unknown) or is_tentative:
                 continue
             found = self.last.get(name)
             if found is None or found.revision != view.status.revision or view.healthy:

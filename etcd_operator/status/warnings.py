@@ -10,6 +10,7 @@ from etcd_operator.api.cluster import IfMissing
 from etcd_operator.api.conditions import WarningReason
 from etcd_operator.etcd.quorum import single_point_of_failure, survives_loss
 from etcd_operator.observation import Unknown, places_of
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_FOR, is_replaced
 from etcd_operator.resources.tuning import memory_warning
 
 if TYPE_CHECKING:
@@ -34,6 +35,8 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         WarningReason.UNEVEN_SPREAD: _spread_warning(observed),
         WarningReason.RESTORE_IGNORED: _ignored_restore(observed),
         WarningReason.CLIENT_USER_MISSING: _missing_user(observed),
+        WarningReason.OLD_MEMBERS_MAY_RUN: _old_members(observed),
+        WarningReason.UNUSED_VOLUMES: _unused_volumes(observed),
     }
     return tuple(StatusWarning(reason, message) for reason, message in found.items() if message is not None)
 
@@ -41,10 +44,10 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
 def _ignored_restore(observed: Observation) -> str | None:
     """Return that the cluster didn't start with the requested backup; None if it did, or if it may start empty."""
     wanted, record = observed.cluster.spec.bootstrap.restore, observed.cluster.record
-    if wanted is None or not record.accepts_clients:
+    if wanted is None or not record.accepts_clients or record.replaced:
         return None
     path = wanted.path or f"{observed.cluster.namespace}/{observed.cluster.meta.name}"
-    way = "to restore it and lose all later writes, delete this EtcdCluster and create it again"
+    way = "to restore it and lose all later writes, apply an EtcdRestore"
     if record.restore is None:
         if wanted.if_missing is IfMissing.START_EMPTY:
             return None
@@ -63,6 +66,40 @@ def _missing_user(observed: Observation) -> str | None:
         f"authentication is enabled, and the restored etcd has no user {user}, which the client certificate names: "
         f"applications can't read or write until you run etcdctl user add {user} --no-password, and grant it its roles"
     )
+
+
+def _old_members(observed: Observation) -> str | None:
+    record = observed.cluster.record
+    places = [f"{member} on node {node}" for member, node in record.abandoned if member not in record.all_members]
+    if not places:
+        return None
+    return (
+        f"members of a replaced cluster may still run: {', '.join(places)}. They can't acknowledge writes, but clients "
+        "that are still connected to them may read old data: restart those clients, or switch the nodes off"
+    )
+
+
+def _unused_volumes(observed: Observation) -> str | None:
+    """Return the claims of replaced clusters and of attempts to restore, with the commands that delete them."""
+    record = observed.cluster.record
+    labels = (claim.meta.labels.get(CLUSTER_UID, "") for claim in observed.kept_claims.values())
+    found = [
+        f"the volumes of the replaced cluster {uid.partition('.')[2]} are kept, and an EtcdRestore from them undoes "
+        f"the restore. To delete them: kubectl -n {observed.cluster.namespace} delete pvc -l {CLUSTER_UID}={uid}"
+        for uid in sorted(set(filter(is_replaced, labels)))
+    ]
+    used = record.named if record.in_place is None else record.named | record.in_place.other.named
+    unused = sorted(
+        name
+        for name, claim in observed.claims.items()
+        if name not in used and CREATED_FOR in claim.meta.annotations and CLUSTER_ID not in claim.meta.labels
+    )
+    if unused:
+        found.append(
+            "a restore has created volumes that no member uses. Once you have checked the cluster's data, delete them: "
+            f"kubectl -n {observed.cluster.namespace} delete pvc {' '.join(unused)}"
+        )
+    return "; ".join(found) or None
 
 
 def _spread_warning(observed: Observation) -> str | None:

@@ -83,6 +83,7 @@ spec:
                 storeName: {type: string, description: The EtcdBackupStore with the backup.}
                 location: {type: string, description: "The bucket and the folder in it, such as s3://backups/eu"}
                 clusterUID: {type: string, description: "The UID of the EtcdCluster, which distinguishes clusters with the same name."}
+                clusterID: {type: string, description: "etcd's cluster ID, which a restore in place changes."}
                 createdAt: {type: string, format: date-time, description: "When it was complete, by the store's clock"}
                 duration: {type: string, description: "How long saving took, such as 12s"}
                 size: {type: string, description: Size of the database.}

@@ -76,7 +76,9 @@ spec:
                 largest one)
             - rule: >-
                 !has(oldSelf.status) || !has(oldSelf.status.clusterID) ||
-                has(self.status) && has(self.status.clusterID) && self.status.clusterID == oldSelf.status.clusterID
+                has(self.status) && (has(self.status.clusterID) ? self.status.clusterID == oldSelf.status.clusterID :
+                has(self.status.inPlace) && has(self.status.inPlace.clusterID) &&
+                self.status.inPlace.clusterID == oldSelf.status.clusterID)
               fieldPath: .status
               message: "status.clusterID can't change once it is set: use the previous value"
           properties:
@@ -914,7 +916,7 @@ spec:
                 readyReplicas: {type: integer, format: int32, description: Voters that serve clients.}
                 selector: {type: string, description: The label selector of the members' Pods.}
                 version: {type: string, description: The lowest version of all members.}
-                clusterID: {type: string, description: "etcd's cluster ID in hexadecimal. Set after bootstrap and never changed."}
+                clusterID: {type: string, description: "etcd's cluster ID in hexadecimal. Set after bootstrap. Only an EtcdRestore changes it."}
                 leader: {type: string, description: The current leader.}
                 endpoints: {type: string, description: The address of etcd for applications.}
                 clientService: {type: string, description: The Service for applications.}
@@ -984,13 +986,13 @@ spec:
                     revision: {type: integer, format: int64}
                     member: {type: string}
                     at: {type: string, format: date-time}
-                restore:
-                  description: The backup from which the cluster was restored.
+                restore: &restore
+                  description: The backup or the volume from which the cluster was restored.
                   type: object
                   required: [storeName, requestedPath, path, createdAt, sizeBytes, revision, newRevision, phase]
                   properties:
                     storeName: {type: string, description: The EtcdBackupStore.}
-                    requestedPath: {type: string, description: The path in spec.bootstrap.restore.}
+                    requestedPath: {type: string, description: The path in spec.bootstrap.restore or in the EtcdRestore.}
                     path: {type: string, description: The path of the backup.}
                     createdAt: {type: string, format: date-time, description: When the backup was taken.}
                     sizeBytes: {type: integer, format: int64, description: The size of etcd's database in the backup.}
@@ -1012,12 +1014,24 @@ spec:
                       description: |-
                         The etcd user of the client certificate, if authentication is enabled and the backup doesn't have it.
                       type: string
+                    sourceClusterID: {type: string, description: The ID of the cluster that had the data.}
+                    authentication: {type: boolean, description: Whether authentication is enabled in the data.}
+                    volume:
+                      description: The source, if it is a volume. Then there is no store.
+                      type: object
+                      required: [claimName, term, index, sizeBytes, majority]
+                      properties:
+                        claimName: {type: string}
+                        term: {type: integer, format: int64, description: The term of the last entry in its log.}
+                        index: {type: integer, format: int64, description: The index of that entry.}
+                        sizeBytes: {type: integer, format: int64, description: The size of its data.}
+                        majority: {type: boolean, description: Whether the logs of a majority of the voters were compared.}
                     copies:
                       description: |-
                         Claims of earlier attempts whose volumes have all data of the backup. Kept until clients can connect.
                       type: array
                       items: {type: string}
-                membership:
+                membership: &membership
                   description: The members as the operator intends them. Saved before each step that depends on it.
                   type: object
                   anyOf: [{required: [voters]}, {required: [members]}]
@@ -1079,6 +1093,26 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                       items: {type: string}
+                    replaced:
+                      description: The clusters that EtcdRestores have replaced, oldest first.
+                      type: array
+                      items:
+                        type: object
+                        required: [clusterID, restoreUID, version, lastRevision]
+                        properties:
+                          clusterID: {type: string}
+                          restoreUID: {type: string}
+                          version: {type: string}
+                          lastRevision: {type: integer, format: int64}
+                    abandoned:
+                      description: Members of replaced clusters that may still run, because their nodes aren't ready.
+                      type: array
+                      items:
+                        type: object
+                        required: [member, node]
+                        properties:
+                          member: {type: string}
+                          node: {type: string}
                     pendingCleanup:
                       description: Former members with objects that have yet to be deleted.
                       type: array
@@ -1162,6 +1196,30 @@ spec:
                         properties:
                           revision: {type: integer, format: int64}
                           at: {type: string, format: date-time}
+                inPlace:
+                  description: |-
+                    The EtcdRestore that is replacing the cluster. Its clusterID, membership and restore are those of the
+                    new cluster, except in the phase Starting, when they are those of the old one.
+                  type: object
+                  required: [name, uid, phase, lastRevision, progress, message, membership]
+                  properties:
+                    name: {type: string}
+                    uid: {type: string}
+                    phase: {type: string, enum: [Preparing, Stopping, Restoring, Starting, Cancelling]}
+                    lastRevision: {type: integer, format: int64, description: The old cluster's last known revision.}
+                    progress: {type: string}
+                    message: {type: string}
+                    clusterID: {type: string}
+                    membership: *membership
+                    restore: *restore
+                recovery:
+                  description: The ways out, while there is no quorum or a deleted EtcdCluster has left volumes.
+                  type: object
+                  required: [plan]
+                  properties:
+                    plan: {type: string, description: "What survives of each member, the ways out, and what each loses."}
+                    fromVolumes: {type: string, description: The manifest of an EtcdRestore from the volumes.}
+                    fromBackup: {type: string, description: The manifest of an EtcdRestore from the newest backup.}
                 plan:
                   description: What the operator is doing, or why it does nothing.
                   type: object

@@ -32,10 +32,10 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 {{/* The operator's permissions in the namespaces that it watches. It uses each of these verbs. */}}
 {{- define "etcd-operator.rules" -}}
 - apiGroups: [etcd-operator.dev]
-  resources: [etcdclusters]
+  resources: [etcdclusters, etcdrestores]
   verbs: [get, list, watch]
 - apiGroups: [etcd-operator.dev]
-  resources: [etcdclusters/status]
+  resources: [etcdclusters/status, etcdrestores/status]
   verbs: [patch]
 # Some distributions require this to create objects that an EtcdCluster or an EtcdBackup owns.
 - apiGroups: [etcd-operator.dev]

@@ -116,6 +116,8 @@ def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
         yield f"EtcdCluster {name} is being deleted"
     if cluster.spec.paused:
         yield f"EtcdCluster {name} is paused"
+    if cluster.record.is_fenced:
+        yield f"EtcdCluster {name} is being restored"
     if not cluster.record.accepts_clients:
         yield f"EtcdCluster {name} has not started yet"
     if not cluster.spec.replicas:

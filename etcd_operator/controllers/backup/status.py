@@ -25,6 +25,7 @@ _LASTING = frozenset(
         "storeName",
         "location",
         "clusterUID",
+        "clusterID",
         "path",
         "createdAt",
         "duration",
@@ -68,6 +69,7 @@ def build_backup_status(observed: BackupObservation, plan: BackupPlan, blocked: 
 def _saved(backup: SavedBackup) -> Json:
     return {
         "path": backup.path,
+        "clusterID": backup.cluster_id,
         "createdAt": backup.created_at,
         "duration": _seconds(backup.seconds),
         "size": _size(backup.size),

@@ -28,7 +28,7 @@ def ca_secrets(state: ClusterState) -> tuple[str, ...]:
 
 def may_create_ca(state: ClusterState) -> bool:
     """Return whether a missing CA can be created: not if a process may already trust another one."""
-    return not state.record.bootstrapped and not state.observed.pods
+    return not state.record.bootstrapped and not state.observed.pods and not state.takeover.keeps_cas
 
 
 def unusable_cas(state: ClusterState) -> dict[str, str]:

@@ -14,7 +14,16 @@ from etcd_operator.etcd.versions import parse_version
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.quantity import rounded
-from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, RESTORE, find_pod, restore_pod
+from etcd_operator.resources.restore_pod import (
+    DEFRAGMENT,
+    FETCH,
+    FIND,
+    REPLAY,
+    RESTORE,
+    find_pod,
+    replay_pod,
+    restore_pod,
+)
 from etcd_operator.resources.tuning import tuning, volume
 
 if TYPE_CHECKING:
@@ -75,9 +84,14 @@ def is_recent(state: ClusterState, pod: RestorePod) -> bool:
 def wanted_pod(state: ClusterState) -> Json | None:
     """Return the Pod that finds or restores the backup now; None if there is nothing to restore, or no store."""
     settings, store, record = restore_settings(state), state.observed.store, state.record
+    identity, agent, restore = state.identity, state.start_check, record.restore
+    if settings is not None and restore is not None and restore.volume is not None:
+        version = state.takeover.version or state.spec.version
+        return replay_pod(
+            identity, state.spec, record.voters[0], restore, restore.volume, settings, agent, version=version
+        )
     if settings is None or not isinstance(store, StoreSpec):
         return None
-    identity, agent = state.identity, state.start_check
     if record.restore is None:
         return find_pod(identity, state.spec, requested_path(state, settings), store, agent)
     return restore_pod(identity, state.spec, record.voters[0], record.restore, settings, store, agent)
@@ -96,7 +110,11 @@ def starts_empty(state: ClusterState) -> bool:
 
 def is_current(state: ClusterState, pod: RestorePod) -> bool:
     """Return whether the Pod does what the spec and the record ask for now."""
-    body = wanted_pod(state)
+    return is_built_from(pod, wanted_pod(state))
+
+
+def is_built_from(pod: RestorePod, body: Json | None) -> bool:
+    """Return whether the Pod was created with the spec in `body`."""
     return body is not None and pod.spec_hash in body["metadata"]["annotations"].values()
 
 
@@ -132,10 +150,15 @@ def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) ->
     recorded = state.record.restore
     if recorded is None:
         return f"{pod.error}{_remedy(settings, pod)}"
+    if recorded.volume is not None:
+        why = f"the volume of {recorded.volume.claim} can't be restored: {pod.error}"
+        if pod.failed_container == REPLAY:
+            why += "; if its data is of another minor version of etcd, set version to that"
+        return f"{why}; to use another volume, {settings.advice('volumes.claimName')}"
     if pod.failed_container in {RESTORE, DEFRAGMENT}:
         return (
-            f"etcdutl failed on {recorded.path}: {pod.error}{_copy(state)}; if the backup is the cause, set "
-            "bootstrap.restore.path to an older one"
+            f"etcdutl failed on {recorded.path}: {pod.error}{_copy(state)}; if the backup is the cause, "
+            f"{settings.advice('path')} to an older one"
         )
     return f"{pod.error}{_copy(state)}"
 
@@ -143,6 +166,8 @@ def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) ->
 def _remedy(settings: RestoreSettings, pod: RestorePod) -> str:
     if pod.error_reason != ErrorReason.NOT_FOUND:
         return ""
+    if settings.in_place:
+        return f" in EtcdBackupStore {settings.store_name}: {settings.advice('path')} to the path of an EtcdBackup"
     return (
         f" in EtcdBackupStore {settings.store_name}: correct bootstrap.restore.path, or set ifMissing: StartEmpty to "
         "start without data"
@@ -158,7 +183,7 @@ def _result_problem(state: ClusterState, settings: RestoreSettings, pod: Restore
     """Return why what the Pod has found or restored can't be used."""
     recorded, found = state.record.restore, pod.reports.found
     if recorded is not None:
-        return _snapshot_problem(state, settings, recorded, pod)
+        return _in_place_problem(state, settings, recorded, pod) or _snapshot_problem(state, settings, recorded, pod)
     if found is None:
         return BlockReason.RESTORE_FAILED, f"container {FIND} of Pod {pod.meta.name} has not reported what it found"
     return backup_problem(state, settings, found)
@@ -171,9 +196,12 @@ def backup_problem(
     path = found.path
     if found.problem:
         words = f"{path} can't be restored: {found.problem}"
-        return BlockReason.BACKUP_REJECTED, f"{words}; set bootstrap.restore.path to another backup"
+        return BlockReason.BACKUP_REJECTED, f"{words}; {settings.advice('path')} to another backup"
+    if settings.in_place and path != settings.path:
+        words = f"{settings.path} is not one backup, and the newest one may contain the mistake"
+        return BlockReason.BACKUP_REJECTED, f"{words}: {settings.advice('path')} to a whole path, such as {path}"
     if found.encrypted and settings.identity_secret_name is None:
-        words = f"{path} is encrypted: set bootstrap.restore.identitySecretName to a Secret with the private key"
+        words = f"{path} is encrypted: {settings.advice('identitySecretName')} to a Secret with the private key"
         return BlockReason.BACKUP_REJECTED, words
     if problem := _version_problem(state, found.etcd_version):
         return BlockReason.BACKUP_REJECTED, f"{path} {problem}"
@@ -194,6 +222,34 @@ def _version_problem(state: ClusterState, version: str) -> str | None:
     return f"comes from etcd {version}, which {asked} can't read: set version to {version} or newer"
 
 
+def has_used_data(state: ClusterState, pod: RestorePod) -> bool:
+    """Return whether a restore in place has found data on which etcd has run. It may have the newest writes."""
+    settings, published = restore_settings(state), pod.reports.published
+    return settings is not None and settings.in_place and published is not None and published.used
+
+
+def _in_place_problem(
+    state: ClusterState, settings: RestoreSettings, recorded: Restore, pod: RestorePod
+) -> tuple[BlockReason, str] | None:
+    """Return what shows that there is newer data than the restored one."""
+    if has_used_data(state, pod):
+        words = (
+            f"etcd has already run on the volume of {pod.meta.name}, so this restore may have completed before, and "
+            "Kubernetes was put back to an earlier moment: that volume may have the newest data"
+        )
+        return BlockReason.STATUS_LOST, f"{words}; delete the EtcdRestore, and restore from that volume"
+    snapshot, backup = pod.reports.snapshot, state.observed.source_backup
+    if settings.volumes is None or settings.volumes.claim_name is not None or snapshot is None or backup is None:
+        return None
+    way = f"to use the volume anyway, {settings.advice('volumes.claimName')}"
+    if isinstance(backup, Unknown):
+        return BlockReason.NO_USABLE_VOLUME, f"a backup may be newer, but they can't be read: {backup.reason}; {way}"
+    if snapshot.revision < backup.revision:
+        words = f"{recorded.path} has revision {snapshot.revision}, but the backup {backup.path} has {backup.revision}"
+        return BlockReason.NO_USABLE_VOLUME, f"{words}: restore that backup; {way}"
+    return None
+
+
 def _snapshot_problem(
     state: ClusterState, settings: RestoreSettings, recorded: Restore, pod: RestorePod
 ) -> tuple[BlockReason, str] | None:
@@ -204,8 +260,8 @@ def _snapshot_problem(
         return BlockReason.RESTORE_FAILED, f"{words}: remove containers that webhooks inject"
     if CORRUPT in snapshot.alarms and not settings.accept_corrupt:
         words = (
-            f"{recorded.path} was taken while etcd reported corrupt data: choose an older backup, or set "
-            "bootstrap.restore.acceptCorrupt to true"
+            f"{recorded.path} was taken while etcd reported corrupt data: choose an older backup, or "
+            f"{settings.advice('acceptCorrupt')} to true"
         )
         return BlockReason.BACKUP_REJECTED, words
     if snapshot.authentication and state.spec.tls.client is not ClientTLS.MUTUAL:

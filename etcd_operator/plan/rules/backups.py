@@ -1,4 +1,4 @@
-"""Creates the EtcdBackups that are due: by the schedule, and before a new minor version of etcd.
+"""Creates the EtcdBackups that are due: by the schedule, after a restore in place, and before a minor upgrade.
 
 A Job takes each backup (controllers/backup/), so neither waits for the other, and nothing else waits for a backup.
 """
@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.backup import BackupPhase, RestoreTests
 from etcd_operator.api.conditions import Action
+from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.upgrade_backup import needs_backup, upgrade_backups
 from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.model import REQUEUE_STABLE, Create, Delete, Plan
 from etcd_operator.plan.schedule import CLOCK_TOLERANCE, LONGEST_SPREAD, ScheduleError, due_slot, latest_slot
-from etcd_operator.resources.backup import scheduled_backup, upgrade_backup
+from etcd_operator.resources.backup import backup_after_restore, scheduled_backup, upgrade_backup
 from etcd_operator.resources.kinds import Kind
 
 if TYPE_CHECKING:
@@ -42,7 +43,8 @@ def back_up(state: ClusterState) -> Plan | None:
     settings, backups = state.observed.cluster.spec.backup, state.observed.backups
     if settings is None or isinstance(backups, Unknown) or not state.record.accepts_clients:
         return None
-    steps = (*_clean_up(backups), *_scheduled(state, settings, backups), *_before_upgrade(state, settings))
+    due = tuple(_after_restore(state, settings, backups)) or _scheduled(state, settings, backups)
+    steps = (*_clean_up(backups), *due, *_before_upgrade(state, settings))
     if steps:
         return Plan(Action.BACK_UP, "; ".join(step.why for step in steps), state.record, steps)
     if _awaits_upgrade_backup(state):
@@ -64,6 +66,17 @@ def _delete(backup: Backup, why: str) -> Iterator[Step]:
     """Ask for the deletion once: a user's finalizer may hold it up."""
     if not backup.meta.deleting:
         yield Delete(Kind.BACKUP, backup.meta, why)
+
+
+def _after_restore(state: ClusterState, settings: BackupSettings, backups: Sequence[Backup]) -> Iterator[Step]:
+    """Back up a cluster that has replaced another one. Until then, the newest backup is that of the old cluster."""
+    cluster_id = hex_id(state.record.cluster_id or 0)
+    if not state.record.replaced or any(each.cluster_id == cluster_id for each in backups):
+        return
+    tested = settings.restore_test is not RestoreTests.NEVER
+    body = backup_after_restore(state.identity, cluster_id, state.observed.at, restore_test=tested)
+    if all(each.meta.name != body["metadata"]["name"] for each in backups):
+        yield Create(Kind.BACKUP, body["metadata"]["name"], body, "the restored cluster has no backup yet")
 
 
 def _scheduled(state: ClusterState, settings: BackupSettings, backups: Sequence[Backup]) -> Iterator[Step]:

@@ -10,10 +10,11 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Unknown
 from etcd_operator.pki import KeyPair, Profile, reissue_reason
 from etcd_operator.plan.facts.credentials import ca_secrets, initial_cluster_value, may_create_ca, unusable_cas
-from etcd_operator.plan.model import Certificate, CreateCA, Plan, SecretContent, WriteSecret
+from etcd_operator.plan.model import Certificate, CreateCA, KeepCA, Plan, SecretContent, WriteSecret
+from etcd_operator.plan.state import act
 from etcd_operator.resources import secret as keys
 from etcd_operator.resources.names import cluster_endpoint, peer_names, server_names
-from etcd_operator.resources.ownership import cluster_labels, member_labels
+from etcd_operator.resources.ownership import KEPT_CA, TRUE, cluster_labels, member_labels
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -43,7 +44,32 @@ def _missing_cas(state: ClusterState) -> Iterator[CreateCA]:
     """Create missing CAs before the first process trusts one."""
     for name in ca_secrets(state):
         if name not in state.observed.secrets and may_create_ca(state):
-            yield CreateCA(name, name, cluster_labels(state.identity), f"creating Secret {name}")
+            kept = state.takeover.client_ca if name == state.identity.client_ca_secret else None
+            yield CreateCA(name, name, cluster_labels(state.identity), f"creating Secret {name}", copy_of=kept)
+
+
+def keep_client_ca(state: ClusterState) -> Plan | None:
+    """Keep a copy of the client CA as long as a voter's claim exists; None if it is up to date.
+
+    Kubernetes deletes the CA with the EtcdCluster. With the copy, applications' certificates stay valid after a restore
+    from the volumes that are left.
+    """
+    identity, observed = state.identity, state.observed
+    source, name = identity.client_ca_secret, identity.kept_ca_secret
+    claims = (observed.claims.get(member) for member in state.record.voters)
+    owners = tuple(claim.meta for claim in claims if claim is not None and not claim.meta.deleting)
+    ca, copy = observed.secrets.get(source), observed.kept_cas.get(name)
+    if ca is None or not owners or not state.record.accepts_clients or source in unusable_cas(state):
+        return None
+    if copy is not None:
+        is_same = all(copy.data.get(key) == ca.data.get(key) for key in (keys.CERTIFICATE, keys.KEY, keys.CA_BUNDLE))
+        if copy.meta.deleting or (is_same and copy.owners >= {owner.uid for owner in owners}):
+            return None
+    why = f"keeping a copy of the client CA with the volumes, in Secret {name}"
+    labels = {**cluster_labels(identity), KEPT_CA: TRUE}
+    return act(
+        state, Action.UPDATE_SECRETS, KeepCA(name, source, labels, owners, None if copy is None else copy.meta, why)
+    )
 
 
 def _wanted(state: ClusterState) -> Iterator[SecretContent]:
@@ -65,11 +91,12 @@ def _wanted(state: ClusterState) -> Iterator[SecretContent]:
 def _may_know(state: ClusterState, member: str) -> bool:
     """Return whether the first Secret of `member` can list the other members, which needs etcd's own list.
 
-    Without that list, the Secret would disable bootstrap for a member that has never started. During a restore it isn't
-    needed, because etcd will list only the first member.
+    Without that list, the Secret would disable bootstrap for a member that has never started. Before a restored cluster
+    has bootstrapped it isn't needed, because etcd will list only the first member.
     """
     record, pod = state.record, state.observed.pods.get(member)
-    if record.restoring or member in record.voters or (pod is not None and pod.etcd_has_run):
+    is_restored = record.restore is not None and not record.bootstrapped
+    if is_restored or member in record.voters or (pod is not None and pod.etcd_has_run):
         return True
     return not isinstance(state.observed.etcd.members, Unknown)
 

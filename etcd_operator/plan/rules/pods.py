@@ -106,7 +106,7 @@ def _gets_no_pod(state: ClusterState, member: str) -> bool:
     A member with its data gets a Pod even without a quorum, since it may complete one. But a volume that any node can
     mount must not have two writers.
     """
-    if member in state.observed.restore_pods:
+    if member in state.observed.restore_pods or member in state.observed.volume_pods:
         return True
     if state.record.bootstrapped and state.observed.node_of_missing_pod(member) and not may_bootstrap(state, member):
         return True

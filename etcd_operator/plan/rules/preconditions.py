@@ -9,7 +9,7 @@ from etcd_operator.plan.facts.credentials import bootstrap_disabled
 from etcd_operator.plan.facts.versions import unsafe_version_reason
 from etcd_operator.plan.model import Blocker, Plan
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER_UID
+from etcd_operator.resources.ownership import CLUSTER_UID, is_replaced
 
 if TYPE_CHECKING:
     from etcd_operator.observation import UnownedObject
@@ -43,14 +43,16 @@ def _earlier_volumes(state: ClusterState) -> Blocker | None:
     if state.record.bootstrapped:
         return None
     known = (*state.observed.cluster.spec.bootstrap.replaces, *state.record.replaces)
-    kept = [each for each in state.observed.unowned if each.data_since is not None and each.cluster_uid not in known]
+    with_data = (each for each in state.observed.unowned if each.data_since is not None)
+    kept = [each for each in with_data if each.cluster_uid not in known and not is_replaced(each.cluster_uid)]
     if not kept:
         return None
     uids = sorted({each.cluster_uid for each in kept})
     since = min(each.data_since for each in kept if each.data_since is not None)
     message = (
         f"an earlier cluster with this name has left data in {', '.join(sorted(each.name for each in kept))} (created "
-        f"{since:%Y-%m-%d %H:%M} UTC), which may be newer than any backup. To keep it and start without it, set "
+        f"{since:%Y-%m-%d %H:%M} UTC), which may be newer than any backup. To continue with it, apply the "
+        "EtcdRestore in status.recovery.fromVolumes. To keep it and start without it, set "
         f"bootstrap.replaces to [{', '.join(uids)}]. To delete it permanently: "
         f"kubectl delete pvc -l '{CLUSTER_UID} in ({','.join(uids)})'"
     )

@@ -14,17 +14,17 @@ their logs, which etcd doesn't notice.
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from etcd_operator.agent_api.errors import ErrorReason
 from etcd_operator.agent_api.name_set import may_have
+from etcd_operator.agent_api.reports import Snapshot
 from etcd_operator.api.conditions import Action
-from etcd_operator.observation import Cause, Unknown
+from etcd_operator.observation import Cause
 from etcd_operator.plan.facts.credentials import bootstrap_disabled
 from etcd_operator.plan.facts.loss import loss, node_outage
 from etcd_operator.plan.facts.restore import (
     backup_problem,
+    has_used_data,
     is_current,
     is_recent,
     requested_path,
@@ -34,11 +34,11 @@ from etcd_operator.plan.facts.restore import (
     starts_empty,
     wanted_pod,
 )
-from etcd_operator.plan.model import Create, Delete, DisarmAlarms, Plan, save
+from etcd_operator.plan.model import Delete, DisarmAlarms, Plan, save
+from etcd_operator.plan.restore_pods import NODE_LOST_AFTER, deletion, is_lost, is_on_lost_node, is_silent, next_step
 from etcd_operator.plan.state import act
 from etcd_operator.record import MembershipRecord, PendingCleanup, RemovalCause, Restore, RestorePhase
 from etcd_operator.resources.claim import REQUESTED_STORAGE, requested_storage
-from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.quantity import rounded
 
 if TYPE_CHECKING:
@@ -50,22 +50,8 @@ if TYPE_CHECKING:
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
 
-RETRY_AFTER = timedelta(seconds=10)
-"""How long after a failure the next Pod is created."""
-
-RETRY_REJECTED_AFTER = timedelta(minutes=5)
-"""The same if the backup is missing or can't be restored. After a change of the spec, it retries immediately."""
-
-KUBELET_SILENT_AFTER = timedelta(seconds=10)
-"""How long after its grace period a Pod must have ended. If it hasn't, its node is lost."""
-
-NODE_LOST_AFTER = timedelta(seconds=30)
-"""How long a node may be lost before another first member is restored. No client has written anything yet."""
-
 CLOCK_WAS_AHEAD = 10**9
 """Added to the revision of a backup that is higher than the current time in microseconds."""
-
-_TRANSIENT = frozenset({"", ErrorReason.STORE_UNAVAILABLE, ErrorReason.LOCAL_FAILURE})
 
 
 def select_backup(state: ClusterState) -> Plan | None:
@@ -87,8 +73,7 @@ def select_backup(state: ClusterState) -> Plan | None:
 
 
 def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup) -> Plan:
-    version = state.observed.cluster.spec.version
-    revision, now = found.revision, int(state.observed.at.timestamp() * 1_000_000)
+    revision = found.revision
     restore = Restore(
         store_name=settings.store_name,
         requested_path=requested_path(state, settings),
@@ -96,10 +81,29 @@ def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup
         created_at=found.created_at,
         size=found.size,
         revision=revision,
-        new_revision=now if now > revision else revision + CLOCK_WAS_AHEAD,
+        new_revision=new_revision(state, revision),
+        source_cluster_id=found.cluster_id,
     )
+    record = first_record(state, restore)
+    why = (
+        f"restoring {restore.path}, taken at {restore.created_at} with revision {revision} and {rounded(restore.size)}"
+    )
+    if found.skipped:
+        why += f"; newer backups can't be restored: {', '.join(found.skipped)}"
+    return save(Action.FIND_BACKUP, why, record)
+
+
+def new_revision(state: ClusterState, revision: int) -> int:
+    """Return the revision with which data of `revision` begins again: one that no client has seen."""
+    now = int(state.observed.at.timestamp() * 1_000_000)
+    return max(now if now > revision else revision + CLOCK_WAS_AHEAD, state.takeover.revision)
+
+
+def first_record(state: ClusterState, restore: Restore) -> MembershipRecord:
+    """Return the record of a cluster that starts with `restore`: one first member, and those that join it."""
+    version = state.observed.cluster.spec.version
     first, *others = state.fresh_names(state.spec.replicas)
-    record = MembershipRecord(
+    return MembershipRecord(
         voters=(first,),
         joining=tuple(others),
         pending_cleanup=state.record.pending_cleanup,
@@ -108,12 +112,6 @@ def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup
         restore=restore,
         replaces=state.observed.cluster.spec.bootstrap.replaces,
     )
-    why = (
-        f"restoring {restore.path}, taken at {restore.created_at} with revision {revision} and {rounded(restore.size)}"
-    )
-    if found.skipped:
-        why += f"; newer backups can't be restored: {', '.join(found.skipped)}"
-    return save(Action.FIND_BACKUP, why, record)
 
 
 def restart_restore(state: ClusterState) -> Plan | None:
@@ -139,7 +137,7 @@ def restart_restore(state: ClusterState) -> Plan | None:
     source = record.no_backup_at if restore is None else f"{restore.store_name}/{restore.requested_path}"
     if asked not in ("", source) and not record.bootstrapped and not state.has_leader():
         return save(Action.FIND_BACKUP, f"the backup at {asked} is requested: starting over", fresh)
-    if restore is None:
+    if restore is None or any(has_used_data(state, pod) for pod in state.observed.restore_pods.values()):
         return None
     if other := _other_backup(state, restore):
         return save(Action.FIND_BACKUP, f"{other}: starting over", fresh)
@@ -166,7 +164,8 @@ def _is_restored(state: ClusterState, member: str) -> bool:
     pod = state.observed.restore_pods.get(member)
     if pod is None or not pod.succeeded or _has_earlier_data(pod):
         return False
-    return pod.reports.snapshot is not None and pod.reports.snapshot.revision == recorded.revision
+    snapshot = pod.reports.snapshot
+    return snapshot is not None and (recorded.volume is not None or snapshot.revision == recorded.revision)
 
 
 def _has_earlier_data(pod: RestorePod) -> bool:
@@ -192,6 +191,8 @@ def _other_backup(state: ClusterState, recorded: Restore) -> str | None:
     revision = None if snapshot is None else snapshot.revision
     if revision in (None, recorded.revision):
         return None
+    if recorded.volume is not None:  # its log has more than its database
+        return None
     return f"{recorded.path} now has revision {revision} instead of {recorded.revision}"
 
 
@@ -203,7 +204,7 @@ def _lost(state: ClusterState) -> str | None:
 def _lost_while_restoring(state: ClusterState) -> str | None:
     member = state.record.voters[0]
     claim, pod = state.observed.claims.get(member), state.observed.restore_pods.get(member)
-    if pod is not None and (_is_silent(state, pod) or _is_on_lost_node(state, pod)):
+    if pod is not None and (is_silent(state, pod) or is_on_lost_node(state, pod)):
         return f"the node of {member} is lost"
     if pod is not None and _has_earlier_data(pod):
         return f"{member} has the data of an earlier attempt, maybe of another backup"
@@ -213,29 +214,11 @@ def _lost_while_restoring(state: ClusterState) -> str | None:
         return f"the volume of {member} is gone"
     # Any node may mount a network volume, whichever it was created for.
     unschedulable = pod is not None and pod.problem is not None and pod.problem.cause is Cause.UNSCHEDULABLE
-    if claim.node is not None and (unschedulable or not claim.bound) and _is_lost(state, claim.node):
+    if claim.node is not None and (unschedulable or not claim.bound) and is_lost(state, claim.node):
         return f"the volume of {member} is on node {claim.node}, which is lost"
     # An admission webhook may have changed the claim itself.
     asked = requested_storage(state.spec.storage)
     return None if claim.meta.annotations.get(REQUESTED_STORAGE, asked) == asked else "other volumes are requested"
-
-
-def _is_silent(state: ClusterState, pod: RestorePod) -> bool:
-    """Return whether a Pod that is being deleted should have ended, but its kubelet hasn't reported that."""
-    return pod.ends_by is not None and state.observed.at - pod.ends_by > KUBELET_SILENT_AFTER
-
-
-def _is_on_lost_node(state: ClusterState, pod: RestorePod) -> bool:
-    """Return whether a Pod can't go on. If many nodes are lost, Kubernetes doesn't evict their Pods."""
-    return pod.ended is None and pod.node is not None and _is_lost(state, pod.node)
-
-
-def _is_lost(state: ClusterState, name: str) -> bool:
-    """Return whether a node has been lost for so long that another first member is restored."""
-    node = None if isinstance(state.observed.nodes, Unknown) else state.observed.nodes.get(name)
-    if node is None or node.ready:
-        return False
-    return node.since is None or state.observed.at - node.since >= NODE_LOST_AFTER
 
 
 def _lost_while_joining(state: ClusterState) -> str | None:
@@ -260,9 +243,17 @@ def record_restored(state: ClusterState) -> Plan | None:
         return None
     if any(restore_blockers(state)):
         return Plan(Action.RESTORE_BACKUP, f"{record.restore.path} is restored, but etcd doesn't start on it", record)
-    snapshot, user = pod.reports.snapshot, state.identity.client_secret
-    missing = snapshot is not None and snapshot.authentication and not may_have(snapshot.users, user)
-    restored = replace(record.restore, phase=RestorePhase.JOINING, missing_user=user if missing else "")
+    snapshot, user = pod.reports.snapshot or Snapshot(record.restore.revision), state.identity.client_secret
+    missing = snapshot.authentication and not may_have(snapshot.users, user)
+    restored = replace(
+        record.restore,
+        phase=RestorePhase.JOINING,
+        missing_user=user if missing else "",
+        authentication=snapshot.authentication,
+        # The replay of a volume has raised both.
+        revision=snapshot.revision,
+        new_revision=record.restore.new_revision + snapshot.revision - record.restore.revision,
+    )
     why = f"{record.voters[0]} has the data of {record.restore.path}"
     return save(Action.RESTORE_BACKUP, why, replace(record, restore=restored))
 
@@ -284,41 +275,13 @@ def restore_first_member(state: ClusterState) -> Plan | None:
 def _unneeded(state: ClusterState) -> Iterator[Delete]:
     needed = state.record.voters[0] if state.record.restoring else None
     for name, pod in state.observed.restore_pods.items():
-        if name != needed and (step := _deletion(state, pod, f"Pod {name} is no longer needed")):
+        if name != needed and (step := deletion(state, pod, f"Pod {name} is no longer needed")):
             yield step
 
 
 def _next_step(state: ClusterState, name: str) -> Step | None:
-    """Return the step that creates the Pod `name`, or deletes it to try again; None if it should go on."""
-    body, pod = wanted_pod(state), state.observed.restore_pods.get(name)
-    if body is None:
-        return None
-    if pod is None:
-        return Create(Kind.POD, name, body, f"Pod {name} is missing")
-    if not is_current(state, pod):
-        return _deletion(state, pod, f"the settings of Pod {name} have changed")
-    if pod.meta.deleting or _may_retry(state, pod) or _is_on_lost_node(state, pod):
-        return _deletion(state, pod, f"Pod {name} tries again")
-    return None
-
-
-def _may_retry(state: ClusterState, pod: RestorePod) -> bool:
-    if pod.ended is None or pod.succeeded:
-        return pod.succeeded and pod.meta.name == state.identity.restore_pod and not is_recent(state, pod)
-    pause = RETRY_AFTER if pod.error_reason in _TRANSIENT else RETRY_REJECTED_AFTER
-    return abs(state.observed.at - pod.ended) >= pause
-
-
-def _deletion(state: ClusterState, pod: RestorePod, why: str) -> Delete | None:
-    """Return the step that deletes a Pod; None if it is being deleted.
-
-    If it has succeeded, it is deleted by force, so that its name is free at once: at most containers that webhooks
-    have injected still run. On a lost node it is deleted by force, too: its process may still run there, but only
-    writes to the volume of a member that will never start.
-    """
-    if not pod.meta.deleting:
-        return Delete(Kind.POD, pod.meta, why, grace=0 if pod.succeeded else None)
-    return Delete(Kind.POD, pod.meta, why, grace=0) if _is_silent(state, pod) and not pod.meta.ending else None
+    body = wanted_pod(state)
+    return None if body is None else next_step(state, body, state.observed.restore_pods.get(name))
 
 
 def disarm_alarms(state: ClusterState) -> Plan | None:

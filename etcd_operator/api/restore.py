@@ -1,0 +1,67 @@
+"""The typed view of an EtcdRestore. The CRD (crds/etcdrestore.yaml) validates and sets defaults."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Self
+
+from etcd_operator.api.cluster import Json, RestoreSettings, VolumeSource
+
+
+class InPlacePhase(StrEnum):
+    """How far a restore in place has come (docs/adr/0015-restore-in-place.md).
+
+    The EtcdCluster has those from Preparing to Cancelling in `status.inPlace`. The others are only reported.
+    """
+
+    PENDING = "Pending"
+    PREPARING = "Preparing"
+    STOPPING = "Stopping"
+    RESTORING = "Restoring"
+    STARTING = "Starting"
+    CANCELLING = "Cancelling"
+    COMPLETE = "Complete"
+    REJECTED = "Rejected"
+
+
+FINAL_PHASES = frozenset({InPlacePhase.COMPLETE, InPlacePhase.REJECTED})
+
+
+@dataclass(frozen=True, slots=True)
+class RestoreSpec:
+    """The spec of an EtcdRestore. `cluster_id` is that of the cluster to replace."""
+
+    cluster_name: str
+    cluster_id: int
+    source: RestoreSettings
+    paused: bool = False
+    stop_first: bool = False
+    stopped_nodes: tuple[str, ...] = ()
+
+    @property
+    def uses_own_volumes(self) -> bool:
+        """Whether the source is the cluster that is replaced, so that its members must stop first."""
+        return self.source.volumes is not None and self.source.volumes.cluster_id == self.cluster_id
+
+    @classmethod
+    def parse(cls, spec: Json) -> Self:
+        """Parse the spec as the API server returns it."""
+        backup, volumes = spec.get("backup", {}), spec.get("volumes")
+        source = RestoreSettings(
+            store_name=backup.get("storeName", ""),
+            path=backup["path"] if volumes is None else f"volumes/{volumes['clusterID']}",
+            identity_secret_name=backup.get("identitySecretName"),
+            accept_corrupt=spec["acceptCorrupt"],
+            storage_class_name=spec.get("storageClassName"),
+            in_place=True,
+            volumes=volumes and VolumeSource(int(volumes["clusterID"], 16), volumes.get("claimName")),
+        )
+        return cls(
+            cluster_name=spec["clusterName"],
+            cluster_id=int(spec["clusterID"], 16),
+            source=source,
+            paused=spec["paused"],
+            stop_first=spec["stopFirst"],
+            stopped_nodes=tuple(spec.get("stoppedNodes", ())),
+        )

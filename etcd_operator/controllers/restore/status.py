@@ -1,0 +1,188 @@
+"""The status of an EtcdRestore, from that of its EtcdCluster."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import BlockReason, ConditionType
+from etcd_operator.api.restore import FINAL_PHASES
+from etcd_operator.api.restore import InPlacePhase as Phase
+from etcd_operator.api.times import timestamp
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.plan.in_place.phases import restore_action
+from etcd_operator.record import RestorePhase
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from etcd_operator.api.cluster import Json
+    from etcd_operator.api.restore import RestoreSpec
+    from etcd_operator.observation import Cluster, Meta
+    from etcd_operator.record import InPlace, MembershipRecord, Restore
+
+
+@dataclass(frozen=True, slots=True)
+class RestoreObservation:
+    """One EtcdRestore and its cluster, if any. `others` are the UIDs of the cluster's other wanted EtcdRestores."""
+
+    meta: Meta
+    generation: int
+    spec: RestoreSpec
+    status: Json
+    at: datetime
+    cluster: Cluster | None = None
+    others: frozenset[str] = frozenset()
+
+
+def build_restore_status(observed: RestoreObservation) -> Json:
+    """Return the new status. One that is Complete or Rejected never changes."""
+    if observed.status.get("phase") in FINAL_PHASES:
+        return observed.status
+    cluster = observed.cluster
+    if cluster is None:
+        fields = _only(Phase.PENDING, f"there is no EtcdCluster {observed.spec.cluster_name} in this namespace")
+    else:
+        fields = _running(observed, cluster) or _complete(observed, cluster) or _not_begun(observed, cluster)
+    reason = fields.pop("blocked", "")
+    return {**fields, "conditions": _conditions(observed, fields, reason)}
+
+
+def _only(phase: Phase, message: str) -> Json:
+    return {"phase": str(phase), "message": message}
+
+
+def _running(observed: RestoreObservation, cluster: Cluster) -> Json | None:
+    run = cluster.record.in_place
+    if run is None or run.uid != observed.meta.uid:
+        return None
+    new = cluster.record if run.phase is Phase.STARTING else run.other
+    fields = {
+        **_only(run.phase, run.message),
+        "progress": run.progress,
+        **_source(observed.spec, new.restore, run.last_revision),
+    }
+    if blocker := next((each for each in _blockers(cluster) if _holds_up(each, run, new)), None):
+        own = blocker["action"] == restore_action(run.name)
+        message = blocker["message"] if own else f"can't {blocker['action']}: {blocker['message']}"
+        fields |= {"message": message, "progress": f"blocked: {blocker['reason']}", "blocked": blocker["reason"]}
+    return fields
+
+
+def _blockers(cluster: Cluster) -> list[Json]:
+    return list(cluster.status.get("plan", {}).get("blocked", ()))
+
+
+def _holds_up(blocker: Json, run: InPlace, new: MembershipRecord) -> bool:
+    """Return whether the blocker concerns the restore. In Preparing, the old cluster may have blockers of its own."""
+    action: str = blocker["action"]
+    is_named = action == restore_action(run.name) or action.endswith((*new.named, "-restore"))
+    return is_named or run.phase is not Phase.PREPARING or blocker["reason"] == BlockReason.PAUSED
+
+
+def _complete(observed: RestoreObservation, cluster: Cluster) -> Json | None:
+    record = cluster.record
+    old = record.in_place.other if record.in_place and record.in_place.phase is Phase.STARTING else record
+    entry = next((each for each in old.replaced if each.restore_uid == observed.meta.uid), None)
+    if entry is None:
+        return None
+    words = f"cluster {hex_id(entry.cluster_id)} is replaced, and clients can connect; its volumes are kept"
+    fields = {
+        **observed.status,
+        **_only(Phase.COMPLETE, words),
+        "progress": "done",
+        "completedAt": timestamp(observed.at),
+    }
+    if entry == old.replaced[-1]:  # otherwise the record describes a later restore
+        fields |= {"clusterID": hex_id(old.cluster_id or 0), **_source(observed.spec, old.restore, entry.last_revision)}
+    return fields
+
+
+def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
+    """Return why the restore is rejected, or what it waits for."""
+    spec, record, name = observed.spec, cluster.record, cluster.meta.name
+    if (run := record.in_place) is not None:
+        if run.uid in observed.others and run.phase is not Phase.CANCELLING:
+            return _only(
+                Phase.REJECTED,
+                f"EtcdRestore {run.name} is replacing this cluster: delete it first, then apply this one again",
+            )
+        return _only(Phase.PENDING, f"waiting until EtcdRestore {run.name} is cancelled")
+    if record.accepts_clients and record.cluster_id != spec.cluster_id:
+        words = (
+            f"spec.clusterID is {hex_id(spec.cluster_id)}, but {name} has the ID {hex_id(record.cluster_id or 0)}, so "
+            "nothing is restored. To replace this cluster, apply a new EtcdRestore with its ID"
+        )
+        return _only(Phase.REJECTED, words)
+    if spec.uses_own_volumes and _has_quorum(cluster):
+        words = f"a quorum of {name} serves with all data of its volumes, and the operator replaces lost members"
+        return _only(Phase.REJECTED, f"{words}: nothing needs to be restored")
+    return _only(Phase.PENDING, _awaited(cluster))
+
+
+def _has_quorum(cluster: Cluster) -> bool:
+    conditions = cluster.status.get("conditions", ())
+    return any(each["type"] == ConditionType.HAS_QUORUM and each["status"] == "True" for each in conditions)
+
+
+def _awaited(cluster: Cluster) -> str:
+    name = cluster.meta.name
+    if cluster.spec.paused:
+        return f"EtcdCluster {name} is paused: set its spec.paused to false"
+    if not cluster.spec.replicas:
+        return f"EtcdCluster {name} is hibernated: set its spec.replicas to 1 or more"
+    if not cluster.record.accepts_clients:
+        return (
+            f"EtcdCluster {name} has no cluster ID yet. For the volumes of a deleted one, both IDs must be those in "
+            "its status.recovery.fromVolumes; a new cluster starts from a backup with spec.bootstrap.restore"
+        )
+    return "waiting for the operator to begin"
+
+
+def _source(spec: RestoreSpec, restore: Restore | None, last_revision: int) -> Json:
+    if restore is None:
+        return {}
+    is_verified = restore.phase is not RestorePhase.RESTORING
+    source = {"path": restore.path} if restore.volume is None else {"claimName": restore.volume.claim}
+    source |= {"time": restore.created_at}
+    fields: Json = {"source": source, "lost": _lost(spec, restore, last_revision, is_verified=is_verified)}
+    if is_verified or restore.volume is None:
+        fields["revision"] = restore.revision
+    if is_verified:
+        fields |= {
+            "newRevision": restore.new_revision,
+            "authentication": "Enabled" if restore.authentication else "Disabled",
+        }
+    return fields | ({"lastKnownRevision": last_revision} if last_revision else {})
+
+
+def _lost(spec: RestoreSpec, restore: Restore, last_revision: int, *, is_verified: bool) -> str:
+    """Return which writes the restored cluster lacks. Revisions can only be compared within one cluster."""
+    missing = last_revision - restore.revision
+    if restore.source_cluster_id != hex_id(spec.cluster_id):
+        return f"all writes to cluster {hex_id(spec.cluster_id)}"
+    if restore.volume is None:
+        return f"writes after {restore.created_at}" + (f", at least {missing} revisions" if missing > 0 else "")
+    if is_verified and missing > 0:
+        return f"at least {missing} revisions"
+    return "nothing" if restore.volume.majority else "nothing known; the last writes may be"
+
+
+def _conditions(observed: RestoreObservation, fields: Json, blocked: str) -> list[Json]:
+    phase, message = fields["phase"], fields["message"]
+    findings = {
+        "Complete": (phase == Phase.COMPLETE, phase, message),
+        "Blocked": (bool(blocked), blocked or "NotBlocked", message if blocked else "nothing is blocked"),
+    }
+    old = {(each["type"], each["status"]): each for each in observed.status.get("conditions", ())}
+    return [
+        {
+            "type": kind,
+            "status": str(holds),
+            "reason": reason,
+            "message": text,
+            "observedGeneration": observed.generation,
+            "lastTransitionTime": old.get((kind, str(holds)), {}).get("lastTransitionTime", timestamp(observed.at)),
+        }
+        for kind, (holds, reason, text) in findings.items()
+    ]

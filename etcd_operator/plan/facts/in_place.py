@@ -1,0 +1,87 @@
+"""Which EtcdRestore may replace a cluster, and which volumes it could use."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.observation import Unknown
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
+
+if TYPE_CHECKING:
+    from etcd_operator.api.cluster import VolumeSource
+    from etcd_operator.api.restore import RestoreSpec
+    from etcd_operator.observation import Claim, Observation
+    from etcd_operator.plan.state import ClusterState
+
+
+def may_start(state: ClusterState, spec: RestoreSpec) -> bool:
+    """Return whether the EtcdRestore names this very cluster, so that one which is applied again does nothing."""
+    record = state.record
+    if record.accepts_clients:
+        return spec.cluster_id == record.cluster_id and not is_needless(state, spec)
+    source = spec.source.volumes
+    if record.bootstrapped or source is None or not spec.uses_own_volumes:
+        return False
+    return source.claim_name in earlier_claims(state.observed) or earlier_cluster_id(state.observed) == hex_id(
+        spec.cluster_id
+    )
+
+
+def is_needless(state: ClusterState, spec: RestoreSpec) -> bool:
+    """Return whether the EtcdRestore would stop a quorum that serves, only to come back with the same data."""
+    return spec.uses_own_volumes and state.membership is not None
+
+
+def earlier_claims(observed: Observation) -> dict[str, Claim]:
+    """Return the claims that a deleted EtcdCluster of this name has left, without those that a restore had replaced."""
+    claims = observed.kept_claims.items()
+    return {name: claim for name, claim in claims if not is_replaced(claim.meta.labels.get(CLUSTER_UID, ""))}
+
+
+def earlier_cluster_id(observed: Observation) -> str | None:
+    """Return the cluster ID on the newest of these claims; None if there is none, or it has no such label."""
+    claims = earlier_claims(observed)
+    ages = [(each.data_since, each.name) for each in observed.unowned if each.data_since and each.name in claims]
+    return claims[max(ages)[1]].meta.labels.get(CLUSTER_ID) if ages else None
+
+
+def source_claims(state: ClusterState, source: VolumeSource) -> dict[str, Claim]:
+    """Return the claims that may have a log of the source's cluster. That of a joining member may lack the label."""
+    record, claims = state.record, {**state.observed.kept_claims, **state.observed.claims}
+    members = record.all_members if record.cluster_id == source.cluster_id else ()
+    if source.claim_name is not None:
+        return {name: claim for name, claim in claims.items() if name == source.claim_name}
+    return {
+        name: claim
+        for name, claim in claims.items()
+        if claim.bound and (name in members or claim.meta.labels.get(CLUSTER_ID) == hex_id(source.cluster_id))
+    }
+
+
+def last_revision(state: ClusterState) -> int:
+    """Return the highest revision that is known of the cluster, or 0."""
+    observed, record = state.observed, state.record
+    statuses = (view.status for name, view in observed.etcd.views.items() if name in record.all_members)
+    return max(
+        int(observed.cluster.status.get("lastKnownRevision", {}).get("revision", 0)),
+        0 if record.restore is None else record.restore.new_revision,
+        *(status.revision for status in statuses if not isinstance(status, Unknown)),
+    )
+
+
+def is_away(state: ClusterState, node: str | None) -> bool:
+    """Return whether Kubernetes reports that the node isn't ready, or is gone."""
+    found = None if node is None or isinstance(state.observed.nodes, Unknown) else state.observed.nodes.get(node)
+    return found is not None and not found.ready
+
+
+def is_off(state: ClusterState, node: str | None, stopped: tuple[str, ...]) -> bool:
+    """Return whether nothing runs on the node: an administrator has deleted it, or the user lists it as `stopped`.
+
+    The user may have named the wrong node, so that doesn't count while Kubernetes hears its kubelet.
+    """
+    found = None if node is None or isinstance(state.observed.nodes, Unknown) else state.observed.nodes.get(node)
+    if found is None:
+        return node in stopped
+    return not found.exists or (node in stopped and not found.ready)

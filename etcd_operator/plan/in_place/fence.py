@@ -1,0 +1,134 @@
+"""Stops the members of a cluster, and decides when too few of them may still run to acknowledge a write."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.etcd.quorum import quorum
+from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.in_place import is_away, is_off, source_claims
+from etcd_operator.plan.facts.loss import claim_terminating
+from etcd_operator.plan.model import Blocker, Delete, Plan
+from etcd_operator.plan.state import REQUEUE_SOON
+from etcd_operator.resources.kinds import Kind
+
+if TYPE_CHECKING:
+    from collections.abc import Container
+
+    from etcd_operator.observation import Pod, RestoreRequest
+    from etcd_operator.plan.state import ClusterState
+
+GRACE = 2
+"""Seconds for etcd to end. With watching clients it would take 8 to 14, and its log survives SIGKILL."""
+
+_ACTION = "stop the members"
+
+
+def fence(state: ClusterState, request: RestoreRequest) -> Plan | None:
+    """Stop the members in the record; None once they can't have a quorum, and no Pod of theirs is left."""
+    if blocker := fence_blocker(state, request):
+        return Plan(Action.STOP_CLUSTER, blocker.message, state.record, blocked=(blocker,), requeue_after=1.0)
+    stopped = request.spec.stopped_nodes
+    unconfirmed = [node for node in _may_run(state).values() if not is_off(state, node, stopped)]
+    # Members on ready nodes count until their kubelets have removed them: those nodes may be about to be lost.
+    harmless = len(unconfirmed) < _quorum(state)
+    return stop_pods(state, state.record.named, Action.STOP_CLUSTER, force=harmless, stopped=stopped) or _earlier_pods(
+        state
+    )
+
+
+def fence_blocker(state: ClusterState, request: RestoreRequest) -> Blocker | None:
+    """Return why the members can't be stopped safely; None if they can."""
+    pods = (pod for pod in state.observed.pods.values() if pod.etcd_has_run and not pod.meta.deleting)
+    if at_risk := sorted(pod.member for pod in pods if claim_terminating(state, pod.member)):
+        words = (
+            f"the claim of {', '.join(at_risk)} is being deleted, and its data with it when the Pod ends: save the "
+            "data, or delete that Pod yourself"
+        )
+        return Blocker(_ACTION, BlockReason.DATA_LOST, words)
+    stopped = request.spec.stopped_nodes
+    places = _may_run(state) | _earlier_members(state, request)
+    away = {name: node for name, node in places.items() if is_away(state, node) and not is_off(state, node, stopped)}
+    if len(away) < _quorum(state):
+        return None
+    nodes = {node for node in away.values() if node}
+    words = (
+        f"{', '.join(sorted(away))} may still run on {', '.join(sorted(nodes))}, and acknowledge writes there. Bring "
+        f"these nodes back, or switch them off and run: {stopped_nodes_command(state, request, nodes)}"
+    )
+    return Blocker(_ACTION, BlockReason.MEMBERS_MAY_RUN, words)
+
+
+def stopped_nodes_command(state: ClusterState, request: RestoreRequest, nodes: set[str]) -> str:
+    """Return the command that adds `nodes` to `stoppedNodes`."""
+    patch = json.dumps({"spec": {"stoppedNodes": sorted({*request.spec.stopped_nodes, *nodes})}}, separators=(",", ":"))
+    return f"kubectl -n {state.identity.namespace} patch etcdrestore {request.meta.name} --type=merge -p '{patch}'"
+
+
+def stop_pods(
+    state: ClusterState, members: Container[str], action: Action, *, force: bool, stopped: tuple[str, ...] = ()
+) -> Plan | None:
+    """Delete the Pods of `members`; None if there are none. With `force`, don't wait for nodes that aren't ready."""
+    pods = [pod for name, pod in sorted(state.observed.pods.items()) if name in members]
+    if not pods:
+        return None
+    steps = tuple(step for pod in pods if (step := _stop(state, pod, force=force, stopped=stopped)))
+    words = f"stopping {', '.join(pod.member for pod in pods)}"
+    if isinstance(state.observed.nodes, Unknown) and not steps:
+        words += "; the operator can't read nodes: if one of theirs is lost, switch it off and list it in stoppedNodes"
+    return Plan(action, words, state.record, steps, requeue_after=REQUEUE_SOON if steps else 1.0)
+
+
+def abandoned(state: ClusterState) -> tuple[tuple[str, str], ...]:
+    """Return the members without a Pod whose node is lost, each with that node."""
+    nodes = {name: state.observed.node_of_missing_pod(name) for name in sorted(state.record.named)}
+    return tuple((name, node.name) for name, node in nodes.items() if node is not None)
+
+
+def _stop(state: ClusterState, pod: Pod, *, force: bool, stopped: tuple[str, ...]) -> Delete | None:
+    if not pod.meta.deleting:
+        return Delete(Kind.POD, pod.meta, f"{pod.member} stops for a restore", grace=GRACE)
+    if not pod.meta.ending and (is_off(state, pod.node, stopped) or (force and is_away(state, pod.node))):
+        return Delete(Kind.POD, pod.meta, f"node {pod.node} can't report that {pod.member} has stopped", grace=0)
+    return None
+
+
+def _may_run(state: ClusterState) -> dict[str, str | None]:
+    """Return the members whose etcd may run, with their nodes. A joining member may have been promoted."""
+    observed, members = state.observed, state.record.all_members
+    with_pod = {name: pod.node or observed.cluster.last_nodes.get(name) for name, pod in observed.pods.items()}
+    return {name: node for name, node in (dict(abandoned(state)) | with_pod).items() if name in members}
+
+
+def _earlier_members(state: ClusterState, request: RestoreRequest) -> dict[str, str | None]:
+    """Return the members of a deleted EtcdCluster. Only their claims say where they ran."""
+    source = request.spec.source.volumes
+    if state.record.accepts_clients or source is None:
+        return {}
+    everyone = source_claims(state, replace(source, claim_name=None))
+    return {name: claim.node for name, claim in everyone.items()}
+
+
+def _quorum(state: ClusterState) -> int:
+    """Return how many members can acknowledge a write. etcd may have removed one that the record still has.
+
+    The number of a deleted EtcdCluster's voters is unknown.
+    """
+    record = state.record
+    return quorum(max(1, len(record.voters) - (record.removing is not None))) if record.accepts_clients else 1
+
+
+def _earlier_pods(state: ClusterState) -> Plan | None:
+    """Wait until Kubernetes has deleted the Pods of a deleted EtcdCluster."""
+    pods = (each for each in state.observed.unowned if each.kind == Kind.POD.value.kind)
+    names = [each.name for each in pods if each.cluster_uid not in {"", state.identity.uid}]
+    if state.record.accepts_clients or not names:
+        return None
+    words = (
+        f"waiting for the Pods {', '.join(names)} of the deleted EtcdCluster to end; if their node is switched off, "
+        "delete them with --force"
+    )
+    return Plan(Action.STOP_CLUSTER, words, state.record, requeue_after=1.0)

@@ -1,0 +1,218 @@
+"""Takes a restore in place from one phase to the next. Each change of the phase is saved before anything acts on it.
+
+| phase | the status has the record of | ends when |
+| --- | --- | --- |
+| Preparing | the old cluster | the first member has the data, or the old members must stop before that |
+| Stopping | the old cluster | too few old members may run to acknowledge a write |
+| Restoring | the old cluster | the first member has the data |
+| Starting | the new cluster | clients can connect |
+| Cancelling | the old cluster | no Pod of the restore is left |
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.api.restore import InPlacePhase as Phase
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.observation import Unknown
+from etcd_operator.plan.check import checked
+from etcd_operator.plan.facts.credentials import unusable_cas
+from etcd_operator.plan.facts.in_place import is_needless, last_revision, may_start
+from etcd_operator.plan.in_place.fence import abandoned, fence, fence_blocker, stop_pods
+from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, prepare
+from etcd_operator.plan.in_place.views import earlier_uids, new_view, old_view
+from etcd_operator.plan.model import Blocker, Plan, save
+from etcd_operator.plan.restore_pods import deletion
+from etcd_operator.record import InPlace, MembershipRecord, PendingCleanup, Replaced
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from etcd_operator.observation import RestoreRequest
+    from etcd_operator.plan.state import ClusterState
+
+    Manage = Callable[[ClusterState], Plan]
+
+REPLACED_KEPT = 16
+"""How many replaced clusters the record lists."""
+
+
+def restore_action(name: str) -> str:
+    """Return the action of blockers that hold up the EtcdRestore `name`, and not the cluster that it replaces."""
+    return f"continue EtcdRestore {name}"
+
+
+def restore_in_place(state: ClusterState, manage: Manage) -> Plan | None:
+    """Return the plan for a cluster that an EtcdRestore replaces; None if none does. `manage` plans for one cluster."""
+    cluster, restores, run = state.observed.cluster, state.observed.restores, state.record.in_place
+    if cluster.meta.deleting or cluster.spec.paused:
+        return None
+    if run is None:
+        return None if isinstance(restores, Unknown) else _begin(state, restores)
+    own = replace(state.record, in_place=None)
+    old, new = (run.other, own) if run.phase is Phase.STARTING else (own, run.other)
+    now = _Moment(state, run, old, new, manage)
+    if run.phase is Phase.CANCELLING:
+        return now.cancelling()
+    if isinstance(restores, Unknown):
+        return now.held(BlockReason.API_SERVER, f"EtcdRestores can't be read: {restores.reason}")
+    return now.follow(next((each for each in restores if each.meta.uid == run.uid), None))
+
+
+def _begin(state: ClusterState, restores: tuple[RestoreRequest, ...]) -> Plan | None:
+    request = next((each for each in restores if may_start(state, each.spec)), None)
+    if request is None or not state.spec.replicas:
+        return None
+    words = f"EtcdRestore {request.meta.name} will replace cluster {hex_id(request.spec.cluster_id)}"
+    run = InPlace(request.meta.name, request.meta.uid, Phase.PREPARING, MembershipRecord(), last_revision(state))
+    return save(Action.PREPARE_RESTORE, words, replace(state.record, in_place=replace(run, message=words)))
+
+
+@dataclass(frozen=True, slots=True)
+class _Moment:
+    """A restore that has begun, with the records of both clusters."""
+
+    state: ClusterState
+    run: InPlace
+    old: MembershipRecord
+    new: MembershipRecord
+    manage: Manage
+
+    def follow(self, request: RestoreRequest | None) -> Plan:
+        """Return the plan of the current phase. `request` is None if the EtcdRestore was deleted or rejected."""
+        phase = self.run.phase
+        if request is None:
+            return self._cancel(f"EtcdRestore {self.run.name} was deleted or rejected")
+        if phase is Phase.STARTING:
+            return self._starting(request)
+        if phase is Phase.PREPARING and is_needless(self.state, request.spec):
+            return self._cancel("a quorum serves again")
+        if not self.state.spec.replicas:
+            return self.held(BlockReason.RESTORE_FAILED, "spec.replicas of the EtcdCluster is 0: set it to 1 or more")
+        if self.old.accepts_clients and (lost := unusable_cas(self.state)):
+            words = "; ".join(f"Secret {name}: {problem}" for name, problem in lost.items())
+            return self.held(BlockReason.CA_UNUSABLE, f"new members can't get certificates: {words}")
+        return self._preparing(request) if phase is Phase.PREPARING else self._stopping(request)
+
+    def held(self, reason: BlockReason, words: str) -> Plan:
+        """Return the plan in which the restore doesn't go on. An old cluster that still runs is managed."""
+        plan = Plan(Action.BLOCKED, words, self.new, blocked=(Blocker("", reason, words),))
+        return self._beside_old(plan, "waiting") if self.run.phase is Phase.PREPARING else self._saving(plan, "waiting")
+
+    def cancelling(self) -> Plan:
+        """Delete the Pods of the restore, one of which may have an old member's volume mounted. Then forget it."""
+        state, observed = self.state, self.state.observed
+        plan = stop_pods(state, self.new.named, Action.CANCEL_RESTORE, force=True)
+        if plan is None and (pods := {**observed.restore_pods, **observed.volume_pods}):
+            steps = (deletion(state, pod, f"Pod {name} is no longer needed") for name, pod in pods.items())
+            words = f"deleting {', '.join(sorted(pods))}"
+            plan = Plan(Action.CANCEL_RESTORE, words, self.new, tuple(filter(None, steps)), requeue_after=1.0)
+        if plan is None:
+            return self._forget(f"EtcdRestore {self.run.name} is cancelled")
+        return self._saving(replace(plan, record=self.new), "cancelling")
+
+    def _preparing(self, request: RestoreRequest) -> Plan:
+        spec = request.spec
+        # A wrong path shows without stopping anything.
+        stops_first = spec.uses_own_volumes or (spec.stop_first and (spec.source.volumes or self.new.voters))
+        plan = None if spec.uses_own_volumes else self._prepare(request)
+        if plan is not None and (
+            plan.record != self.new or not (is_prepared(self.new) or (stops_first and not spec.paused))
+        ):
+            return self._beside_old(plan, self._progress(plan))
+        if spec.paused:
+            words = "paused: set paused to false to stop the members and replace their data"
+            waits = replace(plan or Plan(Action.PREPARE_RESTORE, "", self.new), message=words)
+            return self._beside_old(waits, "paused")
+        if blocker := fence_blocker(self.state, request):
+            return self.held(blocker.reason, blocker.message)
+        words = f"stopping all members for EtcdRestore {self.run.name}"
+        return self._saving(save(Action.STOP_CLUSTER, words, self.new), "stopping members", phase=Phase.STOPPING)
+
+    def _stopping(self, request: RestoreRequest) -> Plan:
+        if plan := fence(self.state, request):
+            return self._saving(replace(plan, record=self.new), "stopping members", phase=Phase.STOPPING)
+        plan = self._prepare(request)
+        if plan.record != self.new or not is_prepared(self.new):
+            return self._saving(plan, self._progress(plan), phase=Phase.RESTORING)
+        words = f"the old members have stopped: starting {', '.join(self.new.all_members)}"
+        old = replace(self.old, abandoned=tuple((dict(self.old.abandoned) | dict(abandoned(self.state))).items()))
+        return self._saving(
+            save(Action.START_CLUSTER, words, self.new), "starting members", phase=Phase.STARTING, old=old
+        )
+
+    def _starting(self, request: RestoreRequest) -> Plan:
+        # A request of the previous leader may have created a Pod after the fence.
+        if plan := stop_pods(self.state, self.old.named, Action.STOP_CLUSTER, force=True):
+            return self._saving(replace(plan, record=self.new), "stopping members")
+        view = self._new_view(request)
+        plan = keeping_claims(self.manage(view), view, request)
+        if not plan.record.accepts_clients:
+            return self._saving(plan, "starting members")
+        old, run = self.old, self.run
+        version = old.target_version or self.state.observed.cluster.spec.version
+        replaced = Replaced(request.spec.cluster_id, run.uid, version, run.last_revision)
+        record = replace(
+            plan.record,
+            replaces=tuple(dict.fromkeys((*old.replaces, *earlier_uids(self.state, request.spec)))),
+            replaced=(*old.replaced, replaced)[-REPLACED_KEPT:],
+            abandoned=old.abandoned,
+        )
+        return replace(plan, record=record)
+
+    def _cancel(self, why: str) -> Plan:
+        if self.run.phase is Phase.PREPARING and self.old.accepts_clients:
+            return self._forget(f"{why}: nothing has changed")
+        plan = save(Action.CANCEL_RESTORE, f"{why}: going back to the old members", self.new)
+        return self._saving(plan, "cancelling", phase=Phase.CANCELLING)
+
+    def _forget(self, why: str) -> Plan:
+        unused = (PendingCleanup(name, retain_volume=True) for name in sorted(self.new.named))
+        return save(Action.CANCEL_RESTORE, why, replace(self.old, pending_cleanup=(*self.old.pending_cleanup, *unused)))
+
+    def _new_view(self, request: RestoreRequest) -> ClusterState:
+        return new_view(self.state, self.old, self.new, request.spec, self.run.last_revision)
+
+    def _prepare(self, request: RestoreRequest) -> Plan:
+        view = self._new_view(request)
+        return keeping_claims(prepare(self.state, view, request), view, request)
+
+    def _progress(self, plan: Plan) -> str:
+        if plan.record.restore is None:
+            return "inspecting volumes" if plan.action is Action.INSPECT_VOLUMES else "finding the backup"
+        done = (pod.downloaded for pod in self.state.observed.restore_pods.values() if pod.downloaded is not None)
+        return next((f"{percent}% downloaded" for percent in done), "restoring")
+
+    def _beside_old(self, plan: Plan, progress: str) -> Plan:
+        """Return `plan` of the new cluster together with whatever the old one needs.
+
+        An EtcdCluster without data of its own isn't managed: it would start empty if the kept volumes were deleted.
+        """
+        plan = replace(plan, action=Action.PREPARE_RESTORE)
+        if not self.old.accepts_clients:
+            return self._saving(plan, progress)
+        own = self.manage(old_view(self.state, self.old, self.new))
+        restoring = self._saving(plan, progress, old=own.record)
+        if own.action is Action.STABLE:
+            return restoring
+        return checked(self.state.with_record(restoring.record), [replace(own, record=restoring.record), restoring])
+
+    def _saving(
+        self, plan: Plan, progress: str, *, phase: Phase | None = None, old: MembershipRecord | None = None
+    ) -> Plan:
+        """Return `plan`, whose record is that of the new cluster, with both records as the status has them."""
+        phase, old = phase or self.run.phase, old or self.old
+        own, other = (plan.record, old) if phase is Phase.STARTING else (old, plan.record)
+        revision = self.run.last_revision
+        if phase is Phase.STOPPING:
+            revision = max(revision, last_revision(self.state))
+        run = replace(
+            self.run, phase=phase, other=other, last_revision=revision, progress=progress, message=plan.message
+        )
+        blocked = plan.blocked
+        if phase is not Phase.STARTING or not all(each.action for each in blocked):
+            blocked = tuple(replace(each, action=restore_action(run.name)) for each in blocked)
+        return replace(plan, record=replace(own, in_place=run), blocked=blocked)

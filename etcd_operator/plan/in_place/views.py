@@ -1,0 +1,97 @@
+"""Shows each of the two clusters to the rules as if the other one didn't exist."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, TypeVar
+
+from etcd_operator.api.cluster import Bootstrap
+from etcd_operator.pki import KeyPair, ca_problem
+from etcd_operator.plan.facts.in_place import source_claims
+from etcd_operator.plan.facts.versions import unsafe_version_reason
+from etcd_operator.plan.state import ClusterState, Takeover
+from etcd_operator.resources.ownership import CLUSTER_UID
+from etcd_operator.resources.secret import CERTIFICATE, KEY
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Mapping
+
+    from etcd_operator.api.restore import RestoreSpec
+    from etcd_operator.observation import Observation
+    from etcd_operator.record import MembershipRecord
+
+T = TypeVar("T")
+
+REVISION_GAP = 10**9
+"""How far the new revision is above the old cluster's last known one, which may be hours old."""
+
+
+def old_view(state: ClusterState, old: MembershipRecord, new: MembershipRecord) -> ClusterState:
+    """Return the cluster that is being replaced, without the objects of the restore."""
+    observed = replace(_hiding(state.observed, new.named), restore_pods={}, store=None)
+    return replace(state, observed=observed, takeover=Takeover(new.named)).with_record(old)
+
+
+def new_view(
+    state: ClusterState, old: MembershipRecord, new: MembershipRecord, spec: RestoreSpec, last_revision: int
+) -> ClusterState:
+    """Return a new cluster whose `spec.bootstrap` has the source of the EtcdRestore, and which has no earlier volumes.
+
+    The old members' Pods, claims, Secrets and Services aren't in it. So no rule changes them, and a cancellation finds
+    them as they were.
+    """
+    cluster = state.observed.cluster
+    rejected = old.target_version is not None and unsafe_version_reason(state) is not None
+    version = old.target_version if rejected and old.target_version else cluster.spec.version
+    wanted = replace(cluster.spec, version=version, bootstrap=Bootstrap(restore=spec.source))
+    observed = replace(
+        _hiding(state.observed, old.named),
+        cluster=replace(cluster, spec=wanted, record=new),
+        unowned=tuple(each for each in state.observed.unowned if each.data_since is None),
+    )
+    takeover = Takeover(
+        names=old.named | frozenset(state.observed.kept_claims),
+        revision=last_revision + REVISION_GAP,
+        keeps_cas=old.accepts_clients,
+        client_ca=_kept_ca(state, earlier_uids(state, spec)),
+        version=_source_version(old, spec),
+    )
+    return replace(state, observed=observed, takeover=takeover)
+
+
+def earlier_uids(state: ClusterState, spec: RestoreSpec) -> tuple[str, ...]:
+    """Return the UIDs of deleted EtcdClusters whose volumes are the source."""
+    claims = () if spec.source.volumes is None else source_claims(state, spec.source.volumes).values()
+    uids = {claim.meta.labels.get(CLUSTER_UID, "").partition(".")[0] for claim in claims}
+    return tuple(sorted(uids - {"", state.identity.uid}))
+
+
+def _kept_ca(state: ClusterState, uids: tuple[str, ...]) -> str | None:
+    for name, secret in sorted(state.observed.kept_cas.items()):
+        ca = KeyPair(secret.data.get(CERTIFICATE, b""), secret.data.get(KEY, b""))
+        if secret.meta.labels.get(CLUSTER_UID) in uids and ca_problem(ca, now=state.observed.at) is None:
+            return name
+    return None
+
+
+def _source_version(old: MembershipRecord, spec: RestoreSpec) -> str | None:
+    """Return the version that wrote the source's logs, if known. A later one may be unable to read them."""
+    versions = {each.cluster_id: each.version for each in old.replaced}
+    if spec.uses_own_volumes:
+        return old.target_version if old.accepts_clients else None
+    return None if spec.source.volumes is None else versions.get(spec.source.volumes.cluster_id)
+
+
+def _hiding(observed: Observation, members: Container[str]) -> Observation:
+    def others(objects: Mapping[str, T]) -> dict[str, T]:
+        return {name: found for name, found in objects.items() if name not in members}
+
+    return replace(
+        observed,
+        pods=others(observed.pods),
+        claims=others(observed.claims),
+        secrets=others(observed.secrets),
+        services=others(observed.services),
+        kept_claims={},
+        volume_pods={},
+    )

@@ -1,0 +1,134 @@
+"""Builds `status.recovery`: what survives of a cluster without a quorum, the ways out, and the manifest for each.
+
+It only reports. The operator never restores without being asked.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.api import API_VERSION
+from etcd_operator.api.backup import BackupPhase
+from etcd_operator.api.conditions import BlockReason
+from etcd_operator.api.times import timestamp
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.etcd.quorum import quorum
+from etcd_operator.observation import Cause, Unknown
+from etcd_operator.plan.facts.in_place import earlier_claims, earlier_cluster_id
+from etcd_operator.status.last_known import of_all, of_member
+
+if TYPE_CHECKING:
+    from etcd_operator.api.cluster import Json
+    from etcd_operator.observation import Backup, Observation
+    from etcd_operator.plan.model import Plan
+    from etcd_operator.status.last_known import LastKnownState
+
+
+def recovery(observed: Observation, plan: Plan, memory: LastKnownState) -> Json | None:
+    """Return the field; None unless the plan is blocked by a lost quorum, or by the volumes of an earlier cluster."""
+    reasons = {blocker.reason for blocker in plan.blocked}
+    if plan.record.in_place is not None:
+        return None
+    if BlockReason.NO_QUORUM in reasons and plan.record.accepts_clients:
+        return _without_quorum(observed, hex_id(plan.record.cluster_id or 0), memory)
+    cluster_id = earlier_cluster_id(observed) if BlockReason.EARLIER_VOLUMES in reasons else None
+    if cluster_id is None:
+        return None
+    claims = ", ".join(sorted(earlier_claims(observed)))
+    words = f"A deleted EtcdCluster has left {claims}.\n1. Restore from these volumes (status.recovery.fromVolumes).\n"
+    return {"plan": words, "fromVolumes": _from_volumes(observed, cluster_id)}
+
+
+def _without_quorum(observed: Observation, cluster_id: str, memory: LastKnownState) -> Json:
+    record, status = observed.cluster.record, observed.cluster.status
+    highest = (of_all(memory, status) or {}).get("revision")
+    gone = {name: why for name in record.all_members if (why := _why_gone(observed, name))}
+    away = {name: node for name in record.all_members if name not in gone and (node := _lost_node(observed, name))}
+    lines = [
+        f"{name}  {gone.get(name) or _survivor(observed, name, away.get(name), memory)}" for name in record.all_members
+    ]
+    lines += [] if highest is None else [f"The highest revision seen is {highest}."]
+    nodes, needed = ", ".join(sorted(set(away.values()))), quorum(len(record.voters))
+    left = [name for name in record.voters if name not in gone]
+    ways: list[str] = []
+    fields: Json = {}
+    if len(left) >= needed:
+        ways.append(f"Bring {nodes or 'the members'} back: nothing is lost.")
+    if record.named & observed.claims.keys() - gone.keys() - away.keys():
+        first = f"Switch {nodes} off, and restore" if nodes else "Restore"
+        whole = len([name for name in left if name not in away]) >= needed
+        loss = "nothing is lost" if whole else "the last writes are lost if only the other members had them"
+        ways.append(f"{first} from the volumes (status.recovery.fromVolumes): {loss}.")
+        fields["fromVolumes"] = _from_volumes(observed, cluster_id)
+    elif away:
+        ways.append(f"Bring {nodes} back, and restore from the volumes (status.recovery.fromVolumes).")
+        fields["fromVolumes"] = _from_volumes(observed, cluster_id)
+    if (backup := _newest_backup(observed, cluster_id)) is not None and backup.saved_at is not None:
+        ways.append(
+            f"Restore the backup of {timestamp(backup.saved_at)} (status.recovery.fromBackup): all writes after "
+            f"revision {backup.revision} are lost."
+        )
+        fields["fromBackup"] = _from_backup(observed, cluster_id, backup)
+    else:
+        ways.append("No EtcdBackup of this cluster is known. `etcd-backup list` shows the backups in a store.")
+    lines += (f"{number}. {way}" for number, way in enumerate(ways, 1))
+    return {"plan": "".join(f"{line}\n" for line in lines), **fields}
+
+
+def _why_gone(observed: Observation, member: str) -> str:
+    """Return why the member's data is lost; empty if it may be there."""
+    claim, pod = observed.claims.get(member), observed.pods.get(member)
+    if claim is None or claim.lost:
+        return "claim gone" if claim is None else "volume gone"
+    cause = None if pod is None or pod.problem is None else pod.problem.cause
+    return {Cause.DATA_LOST: "volume empty", Cause.DATA_CORRUPTED: "data damaged"}.get(cause, "") if cause else ""
+
+
+def _lost_node(observed: Observation, member: str) -> str | None:
+    pod = observed.pods.get(member)
+    name = (pod and pod.node) or observed.cluster.last_nodes.get(member) or observed.claims[member].node
+    node = None if name is None or isinstance(observed.nodes, Unknown) else observed.nodes.get(name)
+    return None if node is None or node.ready else node.name
+
+
+def _survivor(observed: Observation, member: str, lost_node: str | None, memory: LastKnownState) -> str:
+    view, pod = observed.etcd.views.get(member), observed.pods.get(member)
+    if view is not None and not isinstance(view.status, Unknown):
+        return f"running, revision {view.status.revision}"
+    saved: Json = next((each for each in observed.cluster.status.get("members", ()) if each["name"] == member), {})
+    known = of_member(memory, member, saved)
+    state = "not responding" if pod is not None and pod.running else "not running"
+    state = state if lost_node is None else f"node {lost_node} not ready"
+    return state if known is None else f"{state}, last seen with revision {known['revision']}"
+
+
+def _newest_backup(observed: Observation, cluster_id: str) -> Backup | None:
+    """Return the newest backup of this cluster that hasn't failed its restore test."""
+    ids = {cluster_id} if observed.cluster.record.replaced else {cluster_id, ""}
+    backups = () if isinstance(observed.backups, Unknown) else observed.backups
+    good = (each for each in backups if each.phase is BackupPhase.COMPLETE and each.tested is not False)
+    return max(
+        (each for each in good if each.path and each.cluster_id in ids), key=lambda each: each.revision, default=None
+    )
+
+
+def _from_volumes(observed: Observation, cluster_id: str) -> str:
+    return _manifest(observed, cluster_id, "volumes", f'volumes:\n    clusterID: "{cluster_id}"')
+
+
+def _from_backup(observed: Observation, cluster_id: str, backup: Backup) -> str:
+    bootstrap = observed.cluster.spec.bootstrap.restore
+    secret = None if bootstrap is None else bootstrap.identity_secret_name
+    identity = f'identitySecretName: "{secret}"' if secret else "# identitySecretName: backup-key  # if it is encrypted"
+    source = f'backup:\n    storeName: "{backup.store_name}"\n    path: {backup.path}\n    {identity}'
+    return _manifest(observed, cluster_id, "backup", source)
+
+
+def _manifest(observed: Observation, cluster_id: str, kind: str, source: str) -> str:
+    """It never has `stoppedNodes`: that is the user's word."""
+    name = observed.cluster.meta.name
+    return (
+        f"apiVersion: {API_VERSION}\nkind: EtcdRestore\nmetadata:\n  name: {name}-{cluster_id[:8]}-from-{kind}\n"
+        f'  namespace: "{observed.cluster.namespace}"\nspec:\n  clusterName: "{name}"\n  clusterID: "{cluster_id}"\n'
+        f"  {source}\n"
+    )
