@@ -20,19 +20,22 @@ from typing import TYPE_CHECKING
 from etcd_operator.startcheck.check import TERMINATION_LOG, create_links, has_log, owner_of
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
 
 RESTORED_PREFIX = "restore-"
 """The beginning of the names of directories in which `etcdutl` works. An interrupted one is useless."""
+
+_RESTORED_RECORDS = 6
+"""The records that `etcdutl` writes to the log: checksum, member, empty snapshot, entry, HardState and snapshot."""
 
 
 def publish(member: str, data_dir: Path, restored: Path, *, etcd: Path) -> dict[str, object]:
     """Move the data in `restored` to `data_dir`. Return the size of its database, and whether it is `earlier` data.
 
     If `member` has data already, an earlier Pod has restored it, and etcd may have run since. Then that data stays, and
-    the new one is deleted. Raises OSError if the volume can't be written, and ValueError if `restored` is incomplete or
-    the volume has the data of another member.
+    the new one is deleted. It is `used` unless etcd has certainly not run on it. Raises OSError if the volume can't be
+    written, and ValueError if `restored` is incomplete or the volume has the data of another member.
     """
     home, source = data_dir / "member", restored / "member"
     owner = owner_of(home)
@@ -45,21 +48,41 @@ def publish(member: str, data_dir: Path, restored: Path, *, etcd: Path) -> dict[
         create_links(member, source, etcd=etcd)
         _sync(source)
         source.rename(home)
-        _sync_entry(data_dir)
+        sync_entry(data_dir)
     for unfinished in data_dir.glob(f"{RESTORED_PREFIX}*"):
         shutil.rmtree(unfinished)
-    return {"databaseBytes": (home / "snap" / "db").stat().st_size, "earlier": earlier}
+    size = (home / "snap" / "db").stat().st_size
+    return {"databaseBytes": size, "earlier": earlier, "used": earlier and not _is_unused(home)}
+
+
+def _is_unused(home: Path) -> bool:
+    """Return whether the log is as `etcdutl` left it. etcd appends its election before it serves."""
+    try:
+        (segment,) = (home / "wal").glob("*.wal")
+        content = segment.read_bytes()
+    except (OSError, ValueError):
+        return False
+    offset = 0
+    for _ in range(_RESTORED_RECORDS):
+        # Seven bytes have the size of a record, and the eighth that of its padding.
+        size = int.from_bytes(content[offset : offset + 7], "little")
+        if not size:
+            return False
+        offset += 8 + size + -size % 8
+    first = segment.name.startswith(f"{0:016x}-")
+    return first and offset <= len(content) and content.count(0, offset) == len(content) - offset
 
 
 def _sync(directory: Path) -> None:
     """Write everything in `directory` to disk."""
     for folder, _, files in os.walk(directory):
         for name in files:
-            _sync_entry(Path(folder, name))
-        _sync_entry(Path(folder))
+            sync_entry(Path(folder, name))
+        sync_entry(Path(folder))
 
 
-def _sync_entry(path: Path) -> None:
+def sync_entry(path: Path) -> None:
+    """Write a file, or the names in a directory, to disk."""
     if path.is_symlink():
         return
     descriptor = os.open(path, os.O_RDONLY)
@@ -72,15 +95,17 @@ def _sync_entry(path: Path) -> None:
 def main(arguments: Sequence[str] | None = None, *, termination_log: Path = TERMINATION_LOG) -> int:
     """Publish the data, and write the result or the error as the termination message."""
     options = _options(arguments)
+    return report(lambda: publish(options.name, options.data_dir, options.restored, etcd=options.etcd), termination_log)
+
+
+def report(work: Callable[[], dict[str, object]], termination_log: Path) -> int:
+    """Do `work`, and write its result or its error as the termination message. Return the exit code."""
     try:
-        published = publish(options.name, options.data_dir, options.restored, etcd=options.etcd)
+        message, code = json.dumps(work()), 0
     except (OSError, ValueError) as error:
-        report = json.dumps({"error": {"reason": "LocalFailure", "message": str(error)}})
-        code = 1
-    else:
-        report, code = json.dumps(published), 0
-    print(report, flush=True)  # noqa: T201 - standard output is this container's log
-    termination_log.write_text(report)
+        message, code = json.dumps({"error": {"reason": "LocalFailure", "message": str(error)}}), 1
+    print(message, flush=True)  # noqa: T201 - standard output is this container's log
+    termination_log.write_text(message)
     return code
 
 

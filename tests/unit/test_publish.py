@@ -28,7 +28,7 @@ def restored(data: Path, name: str = "restore-1", *, database: bytes = b"data") 
 def test_the_data_is_moved_with_the_links_that_start_etcd(tmp_path: Path, etcd: Path) -> None:
     published = publish(MEMBER, tmp_path, restored(tmp_path), etcd=etcd)
     home = tmp_path / "member"
-    assert published == {"databaseBytes": 4, "earlier": False}
+    assert published == {"databaseBytes": 4, "earlier": False, "used": False}
     assert (home / "snap/db").read_bytes() == b"data"
     assert (home / f"start-{MEMBER}").readlink() == etcd
     assert (home / "owner").readlink().name == MEMBER
@@ -63,7 +63,7 @@ def test_the_result_is_the_termination_message(tmp_path: Path, etcd: Path) -> No
     source, log = restored(tmp_path), tmp_path / "log"
     arguments = [f"--name={MEMBER}", f"--data-dir={tmp_path}", f"--restored={source}", f"--etcd={etcd}"]
     assert main(arguments, termination_log=log) == 0
-    assert json.loads(log.read_text()) == {"databaseBytes": 4, "earlier": False}
+    assert json.loads(log.read_text()) == {"databaseBytes": 4, "earlier": False, "used": False}
     (tmp_path / "member" / WAL).unlink()
     assert main(arguments, termination_log=log) == 1
     assert json.loads(log.read_text())["error"]["reason"] == "LocalFailure"
