@@ -8,7 +8,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from etcd_backup.errors import DamagedError, NotFoundError, RefusedError
-from etcd_backup.history import histories
+from etcd_backup.history import histories, replaced_ids
 from etcd_backup.layout import MANIFEST, RESTORE_TEST, BackupPath, split_key
 from etcd_backup.manifest import Manifest, RestoreTest, read_manifest, read_restore_test
 
@@ -97,7 +97,7 @@ def _cluster_with_others(store: Store, path: str) -> str | None:
 
 
 def choose(backups: Sequence[Backup], path: str) -> Backup:
-    """The backup that `path` means: that very one, or the newest one of the cluster.
+    """The backup that `path` means: that very one, or the newest one of the cluster that no restore has replaced.
 
     Raises NotFoundError if there is none, DamagedError if none can be restored, and RefusedError if it fits several
     clusters, or one that started over with other data: then the newest backup may not be the one that is wanted.
@@ -109,9 +109,11 @@ def choose(backups: Sequence[Backup], path: str) -> Backup:
         raise RefusedError(f"{path} has backups of several clusters: name one of {_names(backups, uid=False)}")
     if not backups:
         raise NotFoundError(f"there is no backup at {path}")
-    good = [backup for backup in backups if backup.state in (State.VERIFIED, State.UNTESTED)]
+    current = not_replaced(backups)
+    good = [backup for backup in current if backup.state in (State.VERIFIED, State.UNTESTED)]
     if not good:  # not NotFoundError, for the same reason as in `find`
-        raise DamagedError(f"{path}: none of its {len(backups)} backups can be restored")
+        others = "" if len(current) == len(backups) else ", except those of a replaced cluster: name one by its path"
+        raise DamagedError(f"{path}: none of its {len(backups)} backups can be restored{others}")
     newest = good[0]
     if {backup.path.uid for backup in backups} - _lineage(newest, backups):
         raise RefusedError(
@@ -119,7 +121,7 @@ def choose(backups: Sequence[Backup], path: str) -> Backup:
             f"name one of {_names(backups, uid=True)}"
         )
     first = _first_backup(backups, newest.path.uid)
-    if any(each.path.uid != newest.path.uid and each.manifest and each.manifest.created > first for each in backups):
+    if any(each.path.uid != newest.path.uid and each.manifest and each.manifest.created > first for each in current):
         raise RefusedError(
             f"{path} has backups of several clusters of that name that ran at the same time: name one of "
             f"{_names(backups, uid=True)}"
@@ -131,8 +133,14 @@ def choose(backups: Sequence[Backup], path: str) -> Backup:
             f"the cluster started over with other data between {before.path} (revision {before.snapshot.revision}) and "
             f"{after.path} (revision {after.snapshot.revision}): name the backup that you want"
         )
-    skipped = tuple(str(each.path) for each in backups if each.manifest and _age(each) < _age(newest))
+    skipped = tuple(str(each.path) for each in current if each.manifest and _age(each) < _age(newest))
     return replace(newest, skipped=skipped) if skipped else newest
+
+
+def not_replaced(backups: Sequence[Backup]) -> list[Backup]:
+    """The backups without those of clusters that a restore has replaced, according to any of them."""
+    replaced = replaced_ids(backup.manifest for backup in backups if backup.manifest)
+    return [each for each in backups if each.manifest is None or each.manifest.source.cluster_id not in replaced]
 
 
 def _first_backup(backups: Iterable[Backup], uid: str) -> datetime:
@@ -148,6 +156,8 @@ def _lineage(newest: Backup, backups: Sequence[Backup]) -> set[str]:
         for manifest in (backup.manifest for backup in backups if backup.path.uid in known):
             if manifest is not None:
                 found.update(manifest.replaces, (manifest.restored_from or "").split("/")[-2:-1])
+        replaced = replaced_ids(each.manifest for each in backups if each.manifest and each.path.uid in known)
+        found.update(each.path.uid for each in backups if each.manifest and each.manifest.source.cluster_id in replaced)
     return known
 
 

@@ -55,6 +55,7 @@ class Manifest:
     that only a user deletes it; with neither, the retention policy decides. `replaces` and `restored_from` are the
     cluster's lineage: UIDs of earlier clusters of that name, and the backup from which it was restored. `request_id` is
     that of the request for which it was saved, and `context` is whatever the caller wants to keep with it.
+    `replaces_cluster_ids` are etcd's IDs of the clusters whose place this one has taken in a restore.
     """
 
     path: BackupPath
@@ -70,6 +71,7 @@ class Manifest:
     restored_from: str | None = None
     request_id: str | None = None
     context: Mapping[str, Any] = field(default_factory=dict)
+    replaces_cluster_ids: tuple[str, ...] = ()
 
     def to_json(self) -> dict[str, Any]:
         """The manifest as a JSON object."""
@@ -99,7 +101,11 @@ class Manifest:
             },
             "recipients": list(self.recipients),
             "retention": {"pinned": self.pinned, "expiresAt": self.expires and write_time(self.expires)},
-            "lineage": {"replaces": list(self.replaces), "restoredFrom": self.restored_from},
+            "lineage": {
+                "replaces": list(self.replaces),
+                "restoredFrom": self.restored_from,
+                "replacesClusterIDs": list(self.replaces_cluster_ids),
+            },
             "requestID": self.request_id,
             "context": dict(self.context),
         }
@@ -170,6 +176,7 @@ def read_manifest(content: bytes, path: BackupPath) -> Manifest:
         restored_from=lineage.optional("restoredFrom", str),
         request_id=document.optional("requestID", str),
         context=document.get("context", dict),
+        replaces_cluster_ids=lineage.strings("replacesClusterIDs") if "replacesClusterIDs" in lineage.fields else (),
     )
 
 

@@ -6,14 +6,14 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from etcd_backup.catalog import Backup, State, read_catalog
+from etcd_backup.catalog import Backup, State, not_replaced, read_catalog
 from etcd_backup.errors import DamagedError, NotFoundError, RefusedError
 from etcd_backup.layout import EXPIRED, MANIFEST, RESTORE_TEST, BackupPath, split_key
 from etcd_backup.manifest import read_manifest
 from etcd_backup.retention import Policy, expired
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
 
     from etcd_backup.store import Listing, Store
 
@@ -38,11 +38,11 @@ class Pruned:
     kept: tuple[str, ...]
 
 
-def prune(store: Store, path: str, policy: Policy, *, dry_run: bool) -> Pruned:
+def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths: Collection[str] = ()) -> Pruned:
     """Delete the backups of one cluster that `policy` doesn't keep, and what earlier runs and failed saves left there.
 
     A backup is only marked at first, so that a restore that has begun can finish. Hours later its manifest is deleted,
-    and its data with the next run.
+    and its data with the next run. The backups at `keep_paths` stay in any case.
 
     Raises NotFoundError if there is nothing at `path`, and RefusedError if the path fits several clusters.
     """
@@ -53,7 +53,7 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool) -> Pruned:
         raise NotFoundError(f"there is nothing to prune at {path}")
     if len(clusters) > 1 or not f"{clusters[0]}/".startswith(f"{path}/"):
         raise RefusedError(f"{path} is not exactly one cluster: name one of {', '.join(clusters)}")
-    unneeded = expired(backups, policy, listing.time)
+    unneeded = [backup for backup in expired(backups, policy, listing.time) if str(backup) not in keep_paths]
     marked = {
         found[0]: item.modified
         for item in listing.objects
@@ -95,6 +95,7 @@ def delete(store: Store, path: str, *, force: bool) -> Backup:
     if backup is None:
         raise NotFoundError(f"there is no backup {path}: give the whole path, as `etcd-backup list` shows it")
     verified = [other for other in backups if other.state is State.VERIFIED]
+    verified = [other for other in not_replaced(backups) if other.state is State.VERIFIED] or verified
     if verified and backup is verified[0] and not force:
         raise RefusedError(
             f"{path} is the newest backup that was restored successfully: verify a newer one, or add --force"

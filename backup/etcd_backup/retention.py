@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_backup.catalog import Backup, State
 from etcd_backup.errors import InputError, RefusedError
-from etcd_backup.history import histories
+from etcd_backup.history import histories, in_order
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -41,14 +41,15 @@ def expired(backups: Sequence[Backup], policy: Policy, now: datetime) -> list[Ba
     """The backups to delete, oldest first, out of all those of one cluster.
 
     Never the newest one, nor the newest verified one. If the cluster started over with other data, that holds for the
-    backups from before, too. Damaged backups are left for a user to look at. Raises RefusedError if the newest tested
-    backup has failed its test: older ones may then be the only good ones.
+    backups from before, too. The source of a restore stays until a backup of the restored cluster is verified. Damaged
+    backups are left for a user to look at. Raises RefusedError if the newest tested backup has failed its test: older
+    ones may then be the only good ones.
     """
     if not any(getattr(policy, field.name) for field in fields(policy)):
         raise InputError("this policy keeps nothing: set how many to keep, for example --keep-last 3 --keep-daily 7")
     states = {backup.path: backup.state for backup in backups}
-    sound = [b.manifest for b in backups if b.manifest is not None and b.state is not State.DAMAGED]
-    sound.sort(key=lambda manifest: manifest.created)
+    manifests = in_order(backup.manifest for backup in backups if backup.manifest is not None)
+    sound = [manifest for manifest in manifests if states[manifest.path] is not State.DAMAGED]
     # A clock that was ahead must not make the policy forget all others.
     future = {manifest.path for manifest in sound if manifest.created > now + _CLOCK_TOLERANCE}
     tested = [m.path for m in sound if m.path not in future and states[m.path] is not State.UNTESTED]
@@ -64,7 +65,9 @@ def expired(backups: Sequence[Backup], policy: Policy, now: datetime) -> list[Ba
     for history in histories(sound):
         verified = [m.path for m in history if states[m.path] is State.VERIFIED]
         kept |= {history[-1].path, *verified[-1:]}
-    return [manifest.path for manifest in sound if manifest.path not in kept]
+    proven = {(m.source.cluster_id, m.restored_from) for m in sound if states[m.path] is State.VERIFIED}
+    sources = {m.restored_from for m in manifests if (m.source.cluster_id, m.restored_from) not in proven}
+    return [manifest.path for manifest in sound if manifest.path not in kept and str(manifest.path) not in sources]
 
 
 def _kept_by(policy: Policy, manifests: Sequence[Manifest], good: Sequence[Manifest]) -> list[BackupPath]:
@@ -74,5 +77,5 @@ def _kept_by(policy: Policy, manifests: Sequence[Manifest], good: Sequence[Manif
         # The last one of each period wins.
         newest = {m.created.strftime(name): m.path for group in (manifests, good) for m in group}
         count = getattr(policy, period)
-        kept += list(newest.values())[-count:] if count else []
+        kept += [newest[each] for each in sorted(newest)[-count:]] if count else []
     return kept

@@ -48,6 +48,7 @@ class Request:
     pinned: bool = False
     keep: timedelta | None = None
     replaces: tuple[str, ...] = ()
+    replaces_cluster_ids: tuple[str, ...] = ()
     restored_from: str | None = None
     request_id: str | None = None
     context: Mapping[str, Any] = field(default_factory=dict)
@@ -162,6 +163,7 @@ class _Attempt:
             pinned=self.request.pinned,
             expires=None if self.request.keep is None else stored.modified + self.request.keep,
             replaces=self.request.replaces,
+            replaces_cluster_ids=self.request.replaces_cluster_ids,
             restored_from=self.request.restored_from,
             request_id=self.request.request_id,
             context=self.request.context,
