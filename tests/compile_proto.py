@@ -1,4 +1,4 @@
-"""Compiles the part of etcd's API that the operator uses: `python tests/compile_proto.py`.
+"""Compiles the parts of etcd's API and log format that the project uses: `python tests/compile_proto.py`.
 
 A unit test checks that the committed modules are up to date.
 """
@@ -9,8 +9,14 @@ from pathlib import Path
 from grpc_tools import protoc
 
 ROOT = Path(__file__).resolve().parent.parent
-PROTO = "etcd_operator/etcd/rpc.proto"
-COMPILED = ("etcd_operator/etcd/rpc_pb2.py", "etcd_operator/etcd/rpc_pb2.pyi")
+PROTOS = {".": "etcd_operator/etcd/rpc.proto", "backup": "etcd_backup/wal.proto"}
+"""By the folder from which their package is imported."""
+
+COMPILED = tuple(
+    str(Path(folder, proto.replace(".proto", ending)))
+    for folder, proto in PROTOS.items()
+    for ending in ("_pb2.py", "_pb2.pyi")
+)
 
 
 def compile_proto(into: Path) -> None:
@@ -18,11 +24,13 @@ def compile_proto(into: Path) -> None:
 
     protobuf registers the file globally under its path in the repository, so no other "rpc.proto" collides with it.
     """
-    status: int = protoc.main(["protoc", f"-I{ROOT}", f"--python_out={into}", f"--pyi_out={into}", PROTO])
-    if status:
-        raise ValueError(f"protoc rejected {PROTO}; see its message above")
+    for folder, proto in PROTOS.items():
+        out = into / folder
+        out.mkdir(exist_ok=True)
+        if protoc.main(["protoc", f"-I{ROOT / folder}", f"--python_out={out}", f"--pyi_out={out}", proto]):
+            raise ValueError(f"protoc rejected {proto}; see its message above")
 
 
 if __name__ == "__main__":
     compile_proto(ROOT)
-    sys.stdout.write(f"{PROTO} -> {', '.join(COMPILED)}\n")
+    sys.stdout.write(f"Wrote {', '.join(COMPILED)}\n")

@@ -6,9 +6,10 @@ etcd's Snapshot call doesn't report the revision of what it sends. The layout is
 
 from __future__ import annotations
 
+import os
 import struct
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, BinaryIO
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 from etcd_backup.errors import DamagedError
 
@@ -20,17 +21,22 @@ _LEAF = struct.Struct("<IIII")  # whether it is a bucket, position, key size, va
 _BRANCH = struct.Struct("<IIQ")  # position, key size, child
 _BUCKET = struct.Struct("<QQ")  # root page, sequence; without a root page, the only page follows
 _META = struct.Struct("<IIIIQ")  # magic, version, page size, flags, root page of all buckets
+_COMMIT = struct.Struct("<64xQQ")  # of a meta page: transaction, checksum of all after the header
 
 _MAGIC = 0xED0CDAED
 _VERSION = 2
 _IS_BRANCH = 1
 _IS_LEAF = 2
+_PAGE_SIZES = tuple(1024 << shift for shift in range(15))
+_FNV_BASIS, _FNV_PRIME = 0xCBF29CE484222325, 0x100000001B3
 
 _FIRST_REVISION = 1  # of a cluster to which nothing was ever written
 _REVISION = 8  # bytes at the beginning of each key of the bucket "key"
 _REVISION_KEYS = (17, 18)  # sizes: main revision, "_", sub-revision, and "t" for a deletion
 _LAST_KEY_OF_META = b"term"
 _COMPACTIONS = (b"finishedCompactRev", b"scheduledCompactRev")
+
+_MALFORMED = (struct.error, IndexError, RecursionError, UnicodeDecodeError)
 
 # The last key of a page comes after the values before it. Only what looks like a page but isn't can be longer.
 _LONGEST_PAGE = 64 * 1024 * 1024
@@ -50,21 +56,55 @@ class Contents:
     authentication: bool
     users: tuple[str, ...] = ()
 
+    def to_json(self) -> dict[str, Any]:
+        """Return the fields that `fetch` and `save-copy` report."""
+        return {
+            "revision": self.revision,
+            "storageVersion": self.storage_version,
+            "alarms": list(self.alarms),
+            "authentication": self.authentication,
+            "users": list(self.users),
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class Applied:
+    """A member's database: its contents, and the index of the last log entry that it has applied."""
+
+    contents: Contents
+    index: int
+
+
+EMPTY = Applied(Contents(_FIRST_REVISION, "", (), authentication=False), 0)
+
 
 def read_contents(file: BinaryIO) -> Contents:
     """Read an uncompressed snapshot with a few random reads; raises DamagedError if it isn't one of etcd."""
     try:
-        database = _Database(file)
-        meta = dict(database.items(b"meta"))
-        return Contents(
-            revision=max(_FIRST_REVISION, _revision(database.last_key(b"key")), _compacted(meta)),
-            storage_version=meta.get(b"storageVersion", b"").decode(),
-            alarms=tuple(sorted({_alarm(key) for key, _ in database.items(b"alarm")})),
-            authentication=dict(database.items(b"auth")).get(b"authEnabled") == b"\x01",
-            users=tuple(name.decode(errors="replace") for name, _ in database.items(b"authUsers")),
-        )
-    except (struct.error, IndexError, RecursionError) as error:
+        return _Database(file).contents()
+    except _MALFORMED as error:
         raise _not_a_database(error) from error
+
+
+def read_applied(file: BinaryIO) -> Applied:
+    """Read the database of a stopped member, and check that it has all its pages; raises DamagedError if not.
+
+    bbolt has no checksums of keys and values, so a change within a page isn't found.
+    """
+    if not file.seek(0, os.SEEK_END):
+        return EMPTY
+    try:
+        database = _Database(file, _newest_meta(file))
+        database.check_pages()
+        index = dict(database.items(b"meta")).get(b"consistent_index", b"")
+        return Applied(database.contents(), int.from_bytes(index, "big"))
+    except _MALFORMED as error:
+        raise DamagedError(f"its pages can't be read ({error})") from error
+
+
+def remove_last_alarm(file: BinaryIO, alarm: bytes) -> bool:
+    """Remove `alarm` from a snapshot if it is the last key of its bucket. Return whether it was."""
+    return _Database(file).remove_last(b"alarm", alarm)
 
 
 class RevisionScan:
@@ -170,12 +210,40 @@ class RevisionScan:
 
 
 class _Database:
-    """The buckets of a snapshot file."""
+    """The buckets of a database file, as of the meta page at the offset `meta`."""
 
-    def __init__(self, file: BinaryIO) -> None:
+    def __init__(self, file: BinaryIO, meta: int = 0) -> None:
         self._file = file
-        file.seek(0)
+        file.seek(meta)
         self._page_size, self._root = _read_meta(file.read(_HEADER.size + _META.size))
+
+    def contents(self) -> Contents:
+        """What a restore has to know of it."""
+        meta = dict(self.items(b"meta"))
+        return Contents(
+            revision=max(_FIRST_REVISION, _revision(self.last_key(b"key")), _compacted(meta)),
+            storage_version=meta.get(b"storageVersion", b"").decode(),
+            alarms=tuple(sorted({_alarm(key) for key, _ in self.items(b"alarm")})),
+            authentication=dict(self.items(b"auth")).get(b"authEnabled") == b"\x01",
+            users=tuple(name.decode(errors="replace") for name, _ in self.items(b"authUsers")),
+        )
+
+    def check_pages(self) -> None:
+        """Raise DamagedError unless each page that is referred to is in the file, and is referred to once."""
+        seen: set[int] = set()
+        self._check_below([self._root], seen)
+        roots = (_BUCKET.unpack_from(value)[0] for _, value in self._below(self._page(self._root)))
+        self._check_below([root for root in roots if root], seen)
+
+    def remove_last(self, bucket: bytes, key: bytes) -> bool:
+        """Remove `key` if it is the last of a bucket that has a single page, by lowering that page's count."""
+        top = self._top(bucket)
+        if top is None or _HEADER.unpack_from(top)[1] != _IS_LEAF or self.last_key(bucket) != key:
+            return False
+        number, kind, count, further = _HEADER.unpack_from(top)
+        self._file.seek(number * self._page_size if number else self._inline_offset(self._root, bucket))
+        self._file.write(_HEADER.pack(number, kind, count - 1, further))
+        return True
 
     def items(self, bucket: bytes) -> Iterator[tuple[bytes, bytes]]:
         """All keys and values of a bucket, in order; none if there is no such bucket."""
@@ -188,6 +256,32 @@ class _Database:
         while page is not None and _HEADER.unpack_from(page)[1] == _IS_BRANCH:
             page = self._page(_children(page)[-1])
         return b"" if page is None else next((key for key, _ in reversed(list(_items(page)))), b"")
+
+    def _check_below(self, level: list[int], seen: set[int]) -> None:
+        """Check these pages and all below them, level by level and in the order of the file."""
+        pages = self._file.seek(0, os.SEEK_END) // self._page_size
+        while level:
+            children: list[int] = []
+            for number in sorted(level):
+                self._file.seek(min(number, pages) * self._page_size)
+                found, kind, _, further = _HEADER.unpack(self._file.read(_HEADER.size).ljust(_HEADER.size, b"\0"))
+                if found != number or number in seen or number + further >= pages or kind not in (_IS_BRANCH, _IS_LEAF):
+                    raise DamagedError(f"page {number} is missing or overwritten")
+                seen.add(number)
+                children += _children(self._page(number)) if kind == _IS_BRANCH else ()
+            level = children
+
+    def _inline_offset(self, number: int, bucket: bytes) -> int:
+        """Where the page of a small bucket is in the file: within its value, below page `number`. 0 if it isn't."""
+        page = self._page(number)
+        if _HEADER.unpack_from(page)[1] == _IS_BRANCH:
+            return max(self._inline_offset(child, bucket) for child in _children(page))
+        for index, (name, _) in enumerate(_items(page)):
+            if name == bucket:
+                element = _element(0, index, _LEAF)
+                position: int = _LEAF.unpack_from(page, element)[1]
+                return number * self._page_size + element + position + len(name) + _BUCKET.size
+        return 0
 
     def _top(self, bucket: bytes) -> bytes | None:
         value = dict(self._below(self._page(self._root))).get(bucket)
@@ -217,6 +311,23 @@ def _read_meta(start: bytes) -> tuple[int, int]:
     if (magic, version) != (_MAGIC, _VERSION) or not page_size:
         raise DamagedError("the snapshot does not begin like an etcd database")
     return page_size, root
+
+
+def _newest_meta(file: BinaryIO) -> int:
+    """The offset of the valid meta page with the last transaction. bbolt writes the first two pages in turns."""
+    valid: dict[int, int] = {}
+    for offset in (0, *_PAGE_SIZES):
+        file.seek(offset)
+        page = file.read(_COMMIT.size).ljust(_COMMIT.size, b"\0")
+        transaction, checksum = _COMMIT.unpack(page)
+        expected = _FNV_BASIS
+        for byte in page[_HEADER.size : -8]:
+            expected = (expected ^ byte) * _FNV_PRIME % 2**64
+        if checksum == expected and offset in (0, _META.unpack_from(page, _HEADER.size)[2]):
+            valid[transaction] = offset
+    if not valid:
+        raise DamagedError("it does not begin like an etcd database")
+    return valid[max(valid)]
 
 
 def _element(page: int, index: int, kind: struct.Struct) -> int:

@@ -7,15 +7,15 @@ import math
 import sys
 import time
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from etcd_backup import options
-from etcd_backup.catalog import Backup, find, read_catalog
+from etcd_backup import options, volume_cli
+from etcd_backup.catalog import Backup, find, not_replaced, read_catalog
 from etcd_backup.codecs import new_identity, read_identities
-from etcd_backup.console import Console, Output, size, table
+from etcd_backup.command import FILE, FOLDER, combined, command, timeout_option
+from etcd_backup.console import Console, size, table
 from etcd_backup.errors import BackupError, DamagedError, InputError, NotFoundError, UntestedError
 from etcd_backup.layout import checked_path, checked_segment
 from etcd_backup.retention import Policy
@@ -24,15 +24,11 @@ from etcd_backup.store import Store
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from etcd_backup.etcd import Access
     from etcd_backup.manifest import Manifest, RestoreTest
     from etcd_backup.save import Saved
-
-    _Decorator = Callable[[Any], Any]
-
-_FILE = click.Path(path_type=Path)
-_FOLDER = click.Path(path_type=Path, exists=True, file_okay=False, writable=True)
 
 
 @click.group(context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110})
@@ -47,30 +43,14 @@ def app() -> None:
     """
 
 
-def _options(*added: _Decorator) -> _Decorator:
-    """Several options as one decorator, shown in this order."""
-    return lambda command: functools.reduce(lambda function, option: option(function), reversed(added), command)
+for _each in volume_cli.COMMANDS:
+    app.add_command(_each)
 
 
 def _command(function: Callable[..., None]) -> click.Command:
-    """A command whose expected failures end it with their exit code."""
-
-    @functools.wraps(function)
-    def run(output: str, result_file: Path | None, **values: Any) -> None:
-        with Console(Output(output), result_file) as console:
-            function(console, **values)
-
-    add = _options(
-        click.option(
-            "-o",
-            "--output",
-            type=click.Choice([form.value for form in Output]),
-            default="text",
-            help="Form of the result.",
-        ),
-        click.option("--result-file", type=_FILE, help="Also write the result to this file, as one line of JSON."),
-    )
-    return app.command(function.__name__.strip("_"))(add(run))
+    added = command(function)
+    app.add_command(added)
+    return added
 
 
 def _with_store(function: Callable[..., None]) -> Any:
@@ -86,7 +66,7 @@ def _with_store(function: Callable[..., None]) -> Any:
         limit = options.duration(values["timeout"]).total_seconds() if "timeout" in values else math.inf
         function(console, store=Store(location, deadline=time.monotonic() + limit), **values)
 
-    add = _options(
+    add = combined(
         click.option("--store", envvar="ETCD_BACKUP_STORE", required=True, help="s3://BUCKET or s3://BUCKET/PREFIX"),
         click.option(
             "--s3-endpoint",
@@ -99,7 +79,7 @@ def _with_store(function: Callable[..., None]) -> Any:
             default=None,
             help="Name the bucket in the path, or in the host name. Default: in the path with --s3-endpoint.",
         ),
-        click.option("--s3-ca", type=_FILE, envvar="AWS_CA_BUNDLE", help="File with the store's CA."),
+        click.option("--s3-ca", type=FILE, envvar="AWS_CA_BUNDLE", help="File with the store's CA."),
     )
     return add(run)
 
@@ -116,7 +96,7 @@ def _with_etcd(function: Callable[..., None]) -> Any:
         )
         function(console, access=access, **values)
 
-    add = _options(
+    add = combined(
         click.option(
             "--endpoints",
             envvar="ETCDCTL_ENDPOINTS",
@@ -125,30 +105,24 @@ def _with_etcd(function: Callable[..., None]) -> Any:
             show_default=True,
             help="Members of one cluster, separated by commas. One that can't give a snapshot is skipped.",
         ),
-        click.option("--cacert", type=_FILE, envvar="ETCDCTL_CACERT", help="File with etcd's CA."),
-        click.option("--cert", type=_FILE, envvar="ETCDCTL_CERT", help="File with the client certificate."),
-        click.option("--key", type=_FILE, envvar="ETCDCTL_KEY", help="File with its key."),
+        click.option("--cacert", type=FILE, envvar="ETCDCTL_CACERT", help="File with etcd's CA."),
+        click.option("--cert", type=FILE, envvar="ETCDCTL_CERT", help="File with the client certificate."),
+        click.option("--key", type=FILE, envvar="ETCDCTL_KEY", help="File with its key."),
         click.option("--user", help="User of etcd, if there is no certificate with CN=root."),
-        click.option("--password-file", type=_FILE, help="File with the user's password."),
+        click.option("--password-file", type=FILE, help="File with the user's password."),
     )
     return add(run)
 
 
-_RESTORE = _options(
+_RESTORE = combined(
     click.option("--etcd", default="etcd", show_default=True, help="Program: the backup's minor version or newer."),
     click.option("--etcdutl", default="etcdutl", show_default=True, help="Program of the same version."),
-    click.option("--folder", type=_FOLDER, help="Where to restore; needs three times the snapshot's size."),
+    click.option("--folder", type=FOLDER, help="Where to restore; needs three times the snapshot's size."),
 )
 
 
-def _timeout(default: str) -> _Decorator:
-    return click.option(
-        "--timeout", default=default, show_default=True, help="How long it may take, such as 90s or 1h30m."
-    )
-
-
 _IDENTITY = click.option(
-    "--identity", type=_FILE, envvar="ETCD_BACKUP_IDENTITY", help="File with the private key of an encrypted backup."
+    "--identity", type=FILE, envvar="ETCD_BACKUP_IDENTITY", help="File with the private key of an encrypted backup."
 )
 
 
@@ -156,20 +130,21 @@ _IDENTITY = click.option(
 @_with_store
 @_with_etcd
 @click.argument("cluster")
-@_options(
+@combined(
     click.option("--name", help="Name of the backup. Default: the time in UTC. If it exists, nothing is done."),
     click.option("--uid", help="Tells clusters of the same name apart. Default: etcd's cluster ID."),
     click.option("--recipient", "recipients", multiple=True, help="Encrypt for this public key (age1… or ssh-…)."),
-    click.option("--recipients-file", multiple=True, type=_FILE, help="Encrypt for all keys in this file."),
+    click.option("--recipients-file", multiple=True, type=FILE, help="Encrypt for all keys in this file."),
     click.option("--keep", help="How long `prune` must keep it, such as 30d or `forever`."),
     click.option("--replaces", multiple=True, help="UID of an earlier cluster of this name that this one succeeds."),
+    click.option("--replaces-cluster-id", multiple=True, help="etcd's ID of a cluster that a restore has replaced."),
     click.option("--restored-from", help="Path of the backup from which this cluster was restored."),
     click.option("--request-id", help="ID of this request. Fails if the backup exists, but was saved for another one."),
     click.option("--context", help="JSON object to store with the backup, or a file with one."),
     click.option("--verify", is_flag=True, help="Restore it here immediately, without a private key. See `verify`."),
-    click.option("--prepare", type=_FOLDER, help="Also write its snapshot to this folder, for `check`."),
+    click.option("--prepare", type=FOLDER, help="Also write its snapshot to this folder, for `check`."),
     _RESTORE,
-    _timeout("1h"),
+    timeout_option("1h"),
 )
 def save(console: Console, store: Store, access: Access, cluster: str, **values: Any) -> None:
     """Save etcd as a new backup of CLUSTER, such as `orders` or `shop/orders`."""
@@ -184,6 +159,9 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
         pinned=keep == "forever",
         keep=None if keep in (None, "forever") else options.duration(keep),
         replaces=values["replaces"],
+        replaces_cluster_ids=tuple(
+            options.cluster_id(each, option="--replaces-cluster-id") for each in values["replaces_cluster_id"]
+        ),
         restored_from=values["restored_from"],
         request_id=values["request_id"],
         context=options.context(values["context"]),
@@ -235,12 +213,12 @@ def describe(console: Console, store: Store, path: str) -> None:
 @_command
 @_with_store
 @click.argument("path")
-@click.argument("file", type=_FILE)
-@_options(
+@click.argument("file", type=FILE)
+@combined(
     _IDENTITY,
     click.option("--force", is_flag=True, help="Replace FILE if it exists."),
     click.option("--progress-port", type=click.IntRange(1, 65535), help="Report the progress over HTTP on this port."),
-    _timeout("1h"),
+    timeout_option("1h"),
 )
 def fetch(console: Console, store: Store, path: str, file: Path, **values: Any) -> None:
     """Write a backup's snapshot to FILE, checked, for `etcdutl snapshot restore`."""
@@ -259,27 +237,18 @@ def fetch(console: Console, store: Store, path: str, file: Path, **values: Any) 
         else:
             contents = fetching.fetch_file(store, found.stored, file, timeout=timeout, progress=progress)
             name, length, version = found.stored.key, found.stored.size, contents.storage_version
-    document = {
-        "path": name,
-        "file": str(file),
-        "revision": contents.revision,
-        "etcdVersion": version,
-        "storageVersion": contents.storage_version,
-        "alarms": list(contents.alarms),
-        "authentication": contents.authentication,
-        "users": list(contents.users),
-    }
+    document = {"path": name, "file": str(file), "etcdVersion": version, **contents.to_json()}
     console.result(document, f"{file} is {name}: revision {contents.revision}, {size(length)}")
 
 
 @_command
 @_with_store
 @click.argument("path")
-@_options(
+@combined(
     _IDENTITY,
     _RESTORE,
     click.option("--record/--no-record", default=True, help="Store the result next to the backup."),
-    _timeout("1h"),
+    timeout_option("1h"),
 )
 def verify(console: Console, store: Store, path: str, **values: Any) -> None:
     """Restore a backup here to prove that it works.
@@ -294,8 +263,8 @@ def verify(console: Console, store: Store, path: str, **values: Any) -> None:
 @_command
 @_with_store
 @click.argument("path")
-@click.argument("folder", type=_FOLDER)
-@_timeout("1h")
+@click.argument("folder", type=FOLDER)
+@timeout_option("1h")
 def check(console: Console, store: Store, path: str, folder: Path, timeout: str) -> None:
     """Read a backup from the etcd that serves it in FOLDER.
 
@@ -327,7 +296,7 @@ def delete(console: Console, store: Store, path: str, *, force: bool) -> None:
 @_command
 @_with_store
 @click.argument("path")
-@_options(
+@combined(
     click.option("--keep-last", type=click.IntRange(0), default=0, help="Keep the newest N."),
     *(
         click.option(
@@ -336,9 +305,12 @@ def delete(console: Console, store: Store, path: str, *, force: bool) -> None:
         for period, unit in (("hourly", "hours"), ("daily", "days"), ("weekly", "weeks"), ("monthly", "months"))
     ),
     click.option("--keep-all", is_flag=True, help="Keep all but those that were saved with --keep, after that time."),
+    click.option("--keep-path", multiple=True, help="Keep the backup with this whole path, whatever the policy."),
     click.option("--dry-run", is_flag=True, help="Only show what would be deleted."),
 )
-def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run: bool, **keep: int) -> None:
+def prune(
+    console: Console, store: Store, path: str, *, keep_all: bool, keep_path: tuple[str, ...], dry_run: bool, **keep: int
+) -> None:
     """Delete the backups of a cluster that no --keep option has covered for six hours.
 
     The newest backup and the newest verified one always stay.
@@ -347,7 +319,8 @@ def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run:
 
     counts = {name.removeprefix("keep_"): count for name, count in keep.items()}
     policy = Policy(last=sys.maxsize) if keep_all else Policy(**counts)
-    pruned = pruning.prune(store, _checked(path), policy, dry_run=dry_run)
+    keep_paths = [checked_path(each.strip("/"), what="--keep-path") for each in keep_path]
+    pruned = pruning.prune(store, _checked(path), policy, dry_run=dry_run, keep_paths=keep_paths)
     document = {
         "dryRun": dry_run,
         "deleted": [str(backup) for backup in pruned.backups],
@@ -432,7 +405,7 @@ def _checked(path: str) -> str:
 def _chosen(console: Console, store: Store, path: str) -> Backup:
     """The backup that a path means; a newer one that can't be restored is not skipped silently."""
     chosen, backups = find(store, _checked(path))
-    for other in backups:
+    for other in not_replaced(backups):
         if other.manifest is None and other is not chosen:
             console.note(f"Warning: {other.problem}")
         elif other.manifest and chosen.manifest and other.manifest.created > chosen.manifest.created:

@@ -90,12 +90,17 @@ def find_members(access: Access) -> list[Member]:
 
 
 def read_snapshot(access: Access, member: Member, pipeline: Pipeline) -> Iterator[tuple[bytes, int]]:
+    """The snapshot of a healthy member; see `snapshot_at`."""
+    return snapshot_at(access, member.endpoint, pipeline)
+
+
+def snapshot_at(access: Access, endpoint: str, pipeline: Pipeline) -> Iterator[tuple[bytes, int]]:
     """The snapshot of a member in blocks of about 1 MiB, each with the number of bytes that follow it.
 
     Raises EtcdError if the stream breaks. Whether it was complete must be checked by its hash. Ends when `pipeline`
     stops: an open snapshot keeps etcd from reusing free pages.
     """
-    with _connected(access, member.endpoint) as connection:
+    with _connected(access, endpoint) as connection:
         read = connection.channel.unary_stream(
             "/etcdserverpb.Maintenance/Snapshot",
             request_serializer=rpc_pb2.SnapshotRequest.SerializeToString,

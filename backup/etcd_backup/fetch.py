@@ -50,7 +50,7 @@ def fetch(
             f"{manifest.path} is encrypted", "name the private key's file with --identity", ErrorCode.WRONG_IDENTITY
         )
     pipeline = Pipeline(stall=_STALL, deadline=time.monotonic() + timeout)
-    with _new_file(target, manifest.snapshot.size) as file:
+    with new_file(target, manifest.snapshot.size) as file:
         source = start_download(pipeline, store, manifest.path.key(manifest.data.file), manifest.data.size)
         if is_encrypted(manifest.data.file):
             decrypted = pipeline.pipe()
@@ -72,7 +72,7 @@ def fetch_file(
 ) -> Contents:
     """As `fetch`, for a snapshot file that another tool has stored. Only etcd's own hash shows that it is complete."""
     pipeline = Pipeline(stall=_STALL, deadline=time.monotonic() + timeout)
-    with _new_file(target, found.size) as file:
+    with new_file(target, found.size) as file:
         source = start_download(pipeline, store, found.key, found.size)
         _receive(store, pipeline, source, file, _Expected(found.size), progress)
         return read_contents(file)
@@ -87,7 +87,7 @@ class _Expected:
 
 
 @contextmanager
-def _new_file(target: Path, size: int) -> Iterator[Any]:
+def new_file(target: Path, size: int) -> Iterator[Any]:
     """Yield a new file that becomes `target` unless the block raises."""
     folder = target.absolute().parent
     with _local_errors(target):
@@ -116,7 +116,7 @@ def _receive(
 ) -> None:
     checked = pipeline.pipe()
     pipeline.start("hash", partial(_check, source, checked, expected, progress))
-    pipeline.start("file", partial(_write, checked, file))
+    pipeline.start("file", partial(write_blocks, checked, file))
     try:
         pipeline.wait()
     except StalledError as error:
@@ -136,10 +136,12 @@ def _check(source: Pipe[bytes], sink: Pipe[bytes], expected: _Expected, progress
     sink.end()
 
 
-def _write(blocks: Pipe[bytes], file: Any) -> None:
+def write_blocks(blocks: Pipe[bytes], file: Any) -> None:
+    """Write a stream to a file; raises LocalError if that fails."""
     with _local_errors(file.name):
         for block in blocks:
             file.write(block)
+        file.flush()
 
 
 @contextmanager

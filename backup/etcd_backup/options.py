@@ -38,6 +38,21 @@ def duration(text: str) -> timedelta:
     return timedelta(seconds=seconds)
 
 
+def cluster_id(text: str, *, option: str) -> str:
+    """A cluster ID in the form in which etcdctl prints it."""
+    if not re.fullmatch(r"[0-9A-Fa-f]{1,16}", text):
+        raise InputError(f"{option} {text!r} is not a cluster ID: use hexadecimal digits, such as 3a57933972cb5131")
+    return f"{int(text, 16):x}"
+
+
+def position(text: str) -> tuple[int, int]:
+    """The term and index of a log entry, written as "7/8120"."""
+    found = re.fullmatch(r"([0-9]{1,20})/([0-9]{1,20})", text)
+    if found is None:
+        raise InputError(f"--at-least {text!r} is not TERM/INDEX: use the numbers of `inspect`, such as 7/8120")
+    return int(found[1]), int(found[2])
+
+
 def location(
     store: str, *, endpoint: str | None, region: str | None, path_style: bool | None, ca_file: Path | None
 ) -> Location:

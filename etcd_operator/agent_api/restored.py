@@ -1,4 +1,4 @@
-"""The command lines that restore a snapshot, and those that serve it privately for a test.
+"""The command lines that restore a snapshot, and those that serve data privately: for a test, or to replay a log.
 
 The data may be confidential. So etcd only listens on sockets in a private folder, and only accepts the certificate in
 that folder. The certificate is for the user root, because authentication may be enabled.
@@ -11,6 +11,18 @@ CERTIFICATE, KEY = "tls.crt", "tls.key"
 
 SERVER_NAME = "localhost"
 """The name in the certificate."""
+
+COPY = "data"
+"""The data directory that `etcd-backup copy-volume` creates in the private folder."""
+
+REPLAY_ENVIRONMENT: dict[str, str] = {
+    # etcd connects to the old peers until it has applied their removal. Nothing can listen on port 0.
+    **dict.fromkeys(("HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"), "http://127.0.0.1:0"),
+    **dict.fromkeys(("NO_PROXY", "no_proxy"), "none.invalid"),
+    # With this variable of CGI and a proxy, Go refuses all plain HTTP, also to the addresses that it never proxies.
+    "REQUEST_METHOD": "none",
+}
+"""The environment in which the etcd of `replay_arguments` reaches no peer."""
 
 _NAME = "restore-test"
 # Required by etcd, but nothing listens there.
@@ -50,4 +62,19 @@ def serve_arguments(data: str, folder: str) -> tuple[str, ...]:
         f"--trusted-ca-file={folder}/{CERTIFICATE}",
         f"--cert-file={folder}/{CERTIFICATE}",
         f"--key-file={folder}/{KEY}",
+    )
+
+
+def replay_arguments(data: str, folder: str) -> tuple[str, ...]:
+    """Return the arguments with which `etcd` applies the log of a copied member, started in `folder`.
+
+    The limits for requests and transactions stay as they are: etcd checks them before an entry is in the log.
+    """
+    return (
+        *serve_arguments(data, folder),
+        "--force-new-cluster",
+        "--quota-backend-bytes=-1",  # none: only the alarms in the log decide which writes are rejected
+        "--heartbeat-interval=10",
+        "--election-timeout=100",  # the member waits this long before it elects itself
+        "--enable-grpc-gateway=false",
     )

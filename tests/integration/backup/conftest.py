@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import functools
+import tempfile
 import uuid
+from contextlib import closing
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import boto3.session
 import pytest
 
+from e2e.cluster.versions import MINOR_VERSIONS
 from etcd_backup import store as stores
 from etcd_backup import transfer
 from etcd_backup.location import Location
 from etcd_backup.store import Store
-from tests.integration.backup import etcd_process, faults, seaweedfs
+from tests.integration.backup import etcd_process, faults, seaweedfs, survivors
+from tests.versions import each_etcd
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -73,3 +78,13 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     with etcd_process.running("3.6", tmp_path_factory.mktemp("etcd")) as running:
         etcd_process.fill(running, keys=KEYS, size=64 * 1024)
         yield running
+
+
+@pytest.fixture(params=each_etcd(MINOR_VERSIONS))
+def site(request: pytest.FixtureRequest) -> Iterator[survivors.Site]:
+    """A place for members of each version of etcd. pytest's own folders have too long a path for sockets."""
+    with (
+        tempfile.TemporaryDirectory(prefix="site-") as folder,
+        closing(survivors.Site(request.param, Path(folder))) as created,
+    ):
+        yield created

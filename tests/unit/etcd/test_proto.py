@@ -1,4 +1,4 @@
-"""The committed protobuf modules match rpc.proto."""
+"""The committed protobuf modules match their .proto files."""
 
 from pathlib import Path
 
