@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from copy import deepcopy
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 from uuid import uuid4
 
 if TYPE_CHECKING:
-    from tests.integration.apiserver import ApiServer, Json
+    from tests.integration.apiserver import ApiServer, Json, RefusedError
 
 API_VERSION = "etcd-operator.dev/v1alpha1"
 COLLECTION = f"/apis/{API_VERSION}/namespaces/default/etcdclusters"
@@ -35,6 +36,11 @@ def cluster(change: Json | None = None, *, name: str | None = None) -> Json:
         "metadata": {"name": name or f"orders-{uuid4().hex[:8]}"},
         "spec": merged({"replicas": 3, "version": "3.6.16"}, change or {}),
     }
+
+
+def explanation(error: RefusedError) -> str:
+    """Return the message without the rejected value or its type, which each Kubernetes version shows differently."""
+    return re.sub(r'Invalid value: (("[^"]*"|-?\d+): )?', "", error.message)
 
 
 @dataclass(frozen=True, slots=True)

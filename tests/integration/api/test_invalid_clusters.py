@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_operator.etcd.versions import FLAG_NAMES, NEWEST, PREFIX, Version, flags_for, knows_flag
-from tests.integration.api.objects import cluster
+from tests.integration.api.objects import cluster, explanation
 from tests.integration.apiserver import RefusedError
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ FIELDS_OF_FLAGS = [
 ]
 
 EVEN = (
-    "spec.replicas: Invalid value: {}: use 1, 3, 5 or 7, or 0 to stop all members and keep their volumes: an even "
+    "spec.replicas: use 1, 3, 5 or 7, or 0 to stop all members and keep their volumes: an even "
     "number adds no fault tolerance"
 )
 VERSION = "use etcd's version in full and without v, such as 3.6.16"
@@ -77,7 +77,7 @@ REPOSITORY = "use the repository without tag and digest, such as gcr.io/etcd-dev
 NO_REPOSITORY = "this is not the name of an image repository: use the form registry/path in lower case, without scheme"
 SIZE = "use a size in bytes as a Kubernetes quantity, such as 8Gi"
 BYTES = "use bytes as a Kubernetes quantity, such as 2Gi"
-QUOTA = "spec.etcd.quota: Invalid value: {}: use auto, or at least 16Mi, in bytes as a Kubernetes quantity"
+QUOTA = "spec.etcd.quota: use auto, or at least 16Mi, in bytes as a Kubernetes quantity"
 PERIODIC = "in mode Periodic, set how long etcd keeps the history, such as 1h or 30m"
 REVISION = 'in mode Revision, set how many revisions etcd keeps, in quotes, such as "10000"'
 FLAG_NAME = 'use the name of each flag in lower case, without leading dashes and without "="'
@@ -87,10 +87,10 @@ OWN_KEY = (
 KEY = 'a key is at most 63 letters, digits, "-", "_" and ".", after an optional domain and "/"'
 VALUE = 'a value is at most 63 letters, digits, "-", "_" and ".", and begins and ends with a letter or digit'
 
-REPLACE_AFTER = "spec.recovery.replaceAfter: Invalid value: {}: use hours, minutes and seconds, such as 5m or 1h30m"
+REPLACE_AFTER = "spec.recovery.replaceAfter: use hours, minutes and seconds, such as 5m or 1h30m"
 
 REFUSED = [
-    *(({"replicas": number}, EVEN.format(number)) for number in (-1, 2, 4, 6, 8, 9)),
+    *(({"replicas": number}, EVEN) for number in (-1, 2, 4, 6, 8, 9)),
     ({"replicas": None}, "spec.replicas: Required value"),
     ({"version": None}, "spec.version: Required value"),
     *(({"version": text}, VERSION) for text in ("v3.6.16", "3.6", "3.6.16-rc.0", "3.06.1", "latest", "", "3.6.16 ")),
@@ -112,7 +112,7 @@ REFUSED = [
     ({"storage": {"resize": "Shrink"}}, 'spec.storage.resize: Unsupported value: "Shrink"'),
     ({"storage": {"whenDeleted": "Keep"}}, 'Unsupported value: "Keep"'),
     ({"storage": {"whenScaled": "Keep"}}, 'spec.storage.whenScaled: Unsupported value: "Keep": supported values: '),
-    *(({"recovery": {"replaceAfter": text}}, REPLACE_AFTER.format(f'"{text}"')) for text in (
+    *(({"recovery": {"replaceAfter": text}}, REPLACE_AFTER) for text in (
         "", "5", "0", "0s", "0h0m", "-5m", "5 m", "5min", "1d", "30m1h", "1.5h", "5M", "99999m",
     )),
     ({"backup": {}}, "spec.backup.storeName: Required value"),
@@ -127,8 +127,8 @@ REFUSED = [
       for text in ("s3://backups/shop/orders", "/shop/orders", "shop/orders/", "")),
     ({"bootstrap": {"restore": {"storeName": "prod", "ifMissing": "Ignore"}}}, 'Unsupported value: "Ignore"'),
     ({"bootstrap": {"replaces": ["3d2a", "3d2a"]}}, "Duplicate value"),
-    ({"recovery": {"replaceAfter": 300}}, 'spec.recovery.replaceAfter: Invalid value: "integer"'),
-    ({"storage": {"storageClassName": ""}}, "spec.storage.storageClassName: Invalid value"),
+    ({"recovery": {"replaceAfter": 300}}, "spec.recovery.replaceAfter in body must be of type string"),
+    ({"storage": {"storageClassName": ""}}, "spec.storage.storageClassName: "),
     *((requests(cpu=cores), "spec.resources.requests.cpu") for cores in (
         "two", "-1", "1Gi", -1, True, [1], {"cores": 1},
     )),
@@ -136,10 +136,7 @@ REFUSED = [
     (limits(cpu="two"), "spec.resources.limits.cpu"),
     *((limits(memory=text), BYTES) for text in ("2 GB", "0")),
     (limits(memory="256Mi"), "the limit is below resources.requests.memory (512Mi by default)"),
-    *(({"etcd": {"quota": quota}}, QUOTA.format(shown)) for quota, shown in (
-        ("lots", '"lots"'), ("0", '"0"'), ("-2Gi", '"-2Gi"'), ("15Mi", '"15Mi"'), (1024, "1024"),
-        ("16777216.5", '"16777216.5"'),
-    )),
+    *(({"etcd": {"quota": quota}}, QUOTA) for quota in ("lots", "0", "-2Gi", "15Mi", 1024, "16777216.5")),
     *((compaction("Periodic", text), PERIODIC) for text in ("10000", "0", "0h", "", "1d", "1 h", "-1h")),
     *((compaction("Revision", text), REVISION) for text in ("1h", "0", "", "-1", "1e4")),
     (
@@ -156,7 +153,7 @@ REFUSED = [
         "", "max-request-bytes ", "max-\nrequest-bytes", "a" * 101,
     )),
     *((extra(flag), sentence) for flag, sentence in FIELDS_OF_FLAGS),
-    *((extra(flag), f"spec.etcd.extraArgs: Invalid value: {flag}: {sentence}") for flag, sentence in OWNED_FLAGS),
+    *((extra(flag), f"spec.etcd.extraArgs: {flag}: {sentence}") for flag, sentence in OWNED_FLAGS),
     ({"tls": {"client": "On"}}, 'Unsupported value: "On"'),
     ({"tls": {"peer": "Server"}}, 'Unsupported value: "Server"'),
     *(({"pod": {field: {key: "a"}}}, OWN_KEY) for field in ("labels", "annotations") for key in (
@@ -174,7 +171,7 @@ UNKNOWN_FIELDS = [
     ({"replica": 3}, 'unknown field "spec.replica"'),
     ({"image": {"tag": "v3.6.16"}}, 'unknown field "spec.image.tag"'),
     ({"recovery": {"after": "5m"}}, 'unknown field "spec.recovery.after"'),
-    ({"storage": {"className": "fast"}}, 'unknown field "spec.storage.className"'),
+    ({"storage": {"class": "fast"}}, 'unknown field "spec.storage.class"'),
     ({"resources": {"requests": {"memroy": "1Gi"}}}, 'unknown field "spec.resources.requests.memroy"'),
     ({"pod": {"affinity": {"nodeAffinty": {}}}}, 'unknown field "spec.pod.affinity.nodeAffinty"'),
     ({"etcd": {"quotaBytes": 1}}, 'unknown field "spec.etcd.quotaBytes"'),
@@ -191,7 +188,7 @@ def test_an_invalid_cluster_is_rejected_with_an_explanation(
 ) -> None:
     with pytest.raises(RefusedError) as refusal:
         clusters.create(cluster(change))
-    assert sentence in refusal.value.message
+    assert sentence in explanation(refusal.value)
 
 
 @pytest.mark.parametrize(
@@ -236,9 +233,7 @@ def test_a_flag_that_the_version_lacks_is_rejected_with_its_replacement(
         return
     with pytest.raises(RefusedError) as refusal:
         clusters.create(manifest)
-    assert refusal.value.message.endswith(
-        f": spec.etcd.extraArgs: Invalid value: etcd {version} {message(version, flag)}"
-    )
+    assert explanation(refusal.value).endswith(f": spec.etcd.extraArgs: etcd {version} {message(version, flag)}")
 
 
 @pytest.mark.parametrize("version", NEWEST.values(), ids=str)
@@ -246,8 +241,8 @@ def test_a_flag_that_the_version_lacks_is_rejected_with_its_replacement(
 def test_an_experimental_flag_that_no_version_has_is_rejected(clusters: Clusters, version: Version, flag: str) -> None:
     with pytest.raises(RefusedError) as refusal:
         clusters.create(cluster({"version": str(version), **extra(flag)}))
-    assert refusal.value.message.endswith(
-        f": spec.etcd.extraArgs: Invalid value: etcd {version} has no flag {flag}, and neither does any other version "
+    assert explanation(refusal.value).endswith(
+        f": spec.etcd.extraArgs: etcd {version} has no flag {flag}, and neither does any other version "
         "from 3.5 to 3.7: remove it"
     )
 

@@ -6,16 +6,16 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.integration.api.objects import COLLECTION, cluster
+from tests.integration.api.objects import COLLECTION, cluster, explanation
 from tests.integration.apiserver import RefusedError
 
 if TYPE_CHECKING:
     from tests.integration.api.objects import Clusters
 
 REJECTED_CHANGES: list[tuple[dict[str, Any], str]] = [
-    ({"tls": {"client": "Server"}}, "spec.tls: Invalid value: spec.tls can't be changed"),
+    ({"tls": {"client": "Server"}}, "spec.tls: spec.tls can't be changed"),
     ({"tls": {"client": "Off"}}, "spec.tls can't be changed: use the previous values"),
-    ({"tls": {"peer": "Off"}}, "spec.tls: Invalid value: spec.tls can't be changed"),
+    ({"tls": {"peer": "Off"}}, "spec.tls: spec.tls can't be changed"),
 ]
 
 CHANGES_THAT_RESTART_MEMBERS: list[dict[str, Any]] = [
@@ -56,7 +56,7 @@ def test_a_bootstrapped_cluster_rejects_unsupported_changes(
     name = clusters.bootstrapped()
     with pytest.raises(RefusedError) as refusal:
         clusters.patch(name, {"spec": change})
-    assert sentence in refusal.value.message
+    assert sentence in explanation(refusal.value)
 
 
 @pytest.mark.parametrize("change", CHANGES_THAT_RESTART_MEMBERS, ids=str)
@@ -74,7 +74,7 @@ def test_tls_settings_cannot_change_even_before_bootstrap(
     name = clusters.name_of(clusters.create(cluster()))
     with pytest.raises(RefusedError) as refusal:
         clusters.patch(name, {"spec": change})
-    assert sentence in refusal.value.message
+    assert sentence in explanation(refusal.value)
 
 
 def test_the_storage_size_cannot_shrink_below_the_largest_volume(clusters: Clusters) -> None:
@@ -122,7 +122,7 @@ def test_changes_are_validated_like_new_clusters(clusters: Clusters, change: dic
     name = clusters.bootstrapped()
     with pytest.raises(RefusedError) as refusal:
         clusters.patch(name, {"spec": change})
-    assert sentence in refusal.value.message
+    assert sentence in explanation(refusal.value)
 
 
 def test_a_valid_change_is_rejected_together_with_an_invalid_one(clusters: Clusters) -> None:
