@@ -4,7 +4,7 @@ metadata: {name: orders}
 spec:
   replicas: 3
   version: 3.6.16
-  storage: {size: 1Gi, className: local-path, onDelete: Delete, onScaleIn: Retain}
+  storage: {size: 1Gi, className: folders, onDelete: Delete, onScaleIn: Retain}
   etcd: {heartbeatMs: 200, electionMs: 2000, snapshotCount: 9000, extraArgs: {max-request-bytes: "3145728"}}
   resources: {requests: {cpu: ".02", memory: 32Mi}, limits: {memory: 1Gi}}
   pod: {labels: {team: shop}, annotations: {example.com/owner: orders}}

@@ -1,0 +1,40 @@
+"""Records the interface and the backups of a release: `python -m tests.releases.record COMMIT`."""
+
+import shutil
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from etcd_backup.location import Location
+from etcd_backup.store import Store
+from tests.releases import backups, interface
+from tests.releases.release import Release
+
+
+def record(release, work):
+    """Record `release`. `work` is an empty folder."""
+    checkout = release.extract(work / "checkout")
+    release.write("interface.json", interface.of(checkout))
+    if not (checkout / "backup").exists():
+        return
+    (work / "server").mkdir()
+    with backups.store_server(work / "server") as server:
+        agent = backups.Agent(checkout, Location(server.bucket, "recorded", server.url), work)
+        saved = agent.save()
+        _download(Store(agent.location), release.folder / "store")
+        used = agent.use()
+    described = {name: used[name] for name in ("describe", "describe encrypted")}
+    release.write("reports.json", {"fields": backups.fields(saved | used), "described": described})
+
+
+def _download(store, folder):
+    shutil.rmtree(folder, ignore_errors=True)
+    for found in store.list().objects:
+        file = folder / found.key
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_bytes(store.get(found.key))
+
+
+if __name__ == "__main__":
+    with TemporaryDirectory() as temporary:
+        record(Release(sys.argv[1]), Path(temporary))
