@@ -271,7 +271,7 @@ CA_LOST = tuple(
 )
 
 
-FIRST_UID = f"etcdcluster-{NAME}-1"
+FIRST_UID = f"1-etcdcluster-{NAME}"
 """The UID of the first EtcdCluster in a simulation."""
 
 RECREATED = tuple(

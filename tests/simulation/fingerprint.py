@@ -78,14 +78,14 @@ def _objects(world: World) -> Iterator[str]:
 
 def _lines(world: World, kind: Kind, name: str, body: Json) -> Iterator[str]:
     metadata, prefix = body["metadata"], f"{kind.value.kind} {name}"
-    owners = sorted(owner["uid"] for owner in metadata.get("ownerReferences", ()))
+    yield from (f"{prefix}: owned by {owner['uid']}" for owner in metadata.get("ownerReferences", ()))
     if RESTORES in metadata.get("labels", {}):  # its arguments have a revision that depends on the time
         found = json.dumps(_without_ignored(body.get("status")), sort_keys=True)
         yield f"{prefix}: {'deletionTimestamp' in metadata} {found}"
         return
     annotations = {key: value for key, value in metadata.get("annotations", {}).items() if key != TRAFFIC_STOPPED_AT}
     deleting = "deletionTimestamp" in metadata
-    yield f"{prefix}: {json.dumps([metadata.get('labels'), annotations, owners, deleting], sort_keys=True)}"
+    yield f"{prefix}: {json.dumps([metadata.get('labels'), annotations, deleting], sort_keys=True)}"
     match kind:
         case Kind.SECRET:
             yield from _secret_lines(world, name, prefix)

@@ -45,7 +45,7 @@ from etcd_operator.etcd.quorum import quorum
 from etcd_operator.record import RemovalCause
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, SERVING, TRUE
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, KEPT_CA, SERVING, TRUE
 from etcd_operator.resources.pod import START_CHECK_CONTAINER
 from etcd_operator.resources.quantity import whole_number
 from etcd_operator.resources.restore_pod import RESTORES
@@ -278,13 +278,13 @@ def _contains_no_secret(world: World, call: Call) -> None:
 
 
 def _touches_only_its_own(world: World, call: Call) -> None:
-    """Check the owner by its UID. A claim may have no owner: then its label counts."""
+    """Check the owner by its UID. A claim may have none, and claims own the kept CA: then the label counts."""
     found = world.server.find(call.kind, call.namespace, call.name)
     if found is None or world.cluster is None:
         return
     uid, metadata = world.cluster["metadata"]["uid"], found["metadata"]
     owners = {owner["uid"] for owner in metadata.get("ownerReferences", ())}
-    if call.kind is Kind.CLAIM and not owners:
+    if (call.kind is Kind.CLAIM and not owners) or KEPT_CA in metadata.get("labels", {}):
         owners = {metadata.get("labels", {}).get(CLUSTER_UID)}
     require(world, owners == {uid}, f"changes an object that it doesn't own: {call}")
 

@@ -116,7 +116,7 @@ class ApiServer:
         metadata = {
             **body["metadata"],
             "namespace": namespace,
-            "uid": f"{kind.value.kind.lower()}-{name}-{self._creations[key]}",
+            "uid": _uid(kind, name, self._creations[key]),
             "creationTimestamp": timestamp(self.now),
         }
         new = {**body, "metadata": metadata}
@@ -200,6 +200,11 @@ class ApiServer:
                 code=403,
                 reason="Forbidden",
             )
+
+
+def _uid(kind: Kind, name: str, number: int) -> str:
+    """Return a readable UID. Those of EtcdClusters differ at the beginning, which is part of a Secret's name."""
+    return f"{number}-etcdcluster-{name}" if kind is Kind.CLUSTER else f"{kind.value.kind.lower()}-{name}-{number}"
 
 
 def _with_injected(spec: Json, injected: tuple[tuple[str, Json], ...]) -> Json:

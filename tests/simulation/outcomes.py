@@ -14,7 +14,7 @@ from etcd_operator.etcd.versions import NEWEST, READS_NONE_OF_3_5, parse_version
 from etcd_operator.observe.parse import SELECTED_NODE
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
-from etcd_operator.resources.ownership import CLUSTER_UID, SERVING, TRUE
+from etcd_operator.resources.ownership import CLUSTER_UID, KEPT_CA, SERVING, TRUE
 from etcd_operator.resources.quantity import whole_number
 from etcd_operator.resources.secret import INITIAL_CLUSTER
 from tests.simulation import storage
@@ -317,7 +317,10 @@ def deleted(*, claims: int) -> Callable[[World], None]:
 
 
 def _only_claims_left(world: World) -> None:
-    left = [f"{kind.value.kind} {name}" for kind, _, name in world.server.objects]
+    """Require that nothing is left but claims, and the copy of the client CA while one of them is."""
+    objects = world.server.objects.items()
+    with_claims = {key for key, body in objects if _is_kept_ca(body) and world.server.list(Kind.CLAIM)}
+    left = [f"{kind.value.kind} {name}" for kind, _, name in world.server.objects.keys() - with_claims]
     left = [one for one in left if not one.startswith(("PersistentVolumeClaim ", "Event ", "Node ", "StorageClass "))]
     require(world, not left, f"not deleted: {left}")
     for claim in world.server.list(Kind.CLAIM):
@@ -326,6 +329,10 @@ def _only_claims_left(world: World) -> None:
         require(
             world, CLUSTER_UID in about["labels"], f"claim {about['name']} has no label with the UID of its cluster"
         )
+
+
+def _is_kept_ca(body: Json) -> bool:
+    return KEPT_CA in body["metadata"].get("labels", {})
 
 
 def same_pods(world: World) -> None:
@@ -404,6 +411,7 @@ def _members_of(world: World, kind: Kind) -> set[str]:
         if body["metadata"].get("labels", {}).get(CLUSTER_UID) == uid
         and body["metadata"]["name"].count("-")
         and not body["metadata"]["name"].endswith(("-client", "-operator", "-ca"))
+        and not _is_kept_ca(body)
     }
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.observe.parse import SELECTED_NODE
-from etcd_operator.plan.rules.restore import NODE_LOST_AFTER, RETRY_AFTER
+from etcd_operator.plan.restore_pods import NODE_LOST_AFTER, RETRY_AFTER
 from etcd_operator.resources.kinds import Kind
 from tests.simulation import events, outcomes, triggers
 from tests.simulation.invariants import require
