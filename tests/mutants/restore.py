@@ -78,10 +78,9 @@ STEPS = mutations(
     ),
     (
         "a Pod on a lost node isn't waited for",
-        "if pod is not None and (_is_silent(state, pod) or _is_on_lost_node(state, pod)):",
-        "if pod is not None and _is_silent(state, pod):",
+        "if pod is not None and (is_silent(state, pod) or is_on_lost_node(state, pod)):",
+        "if pod is not None and is_silent(state, pod):",
     ),
-    ("a Pod that may still run is not deleted by force", "grace=0 if pod.succeeded else None", "grace=0"),
     (
         "etcd starts only after the Pod has succeeded",
         "pod is None or not pod.succeeded or not is_current(state, pod):",
@@ -130,4 +129,9 @@ OLD_STATUS = mutations(
     ("an old status allows no unrecorded members", "- joining == recorded", "- joining >= recorded"),
 )
 
-ALL = (*CONDITIONS, *STEPS, *OLD_STATUS)
+PODS = mutations(
+    "plan/restore_pods.py",
+    ("a Pod that may still run is not deleted by force", "grace=0 if pod.succeeded else None", "grace=0"),
+)
+
+ALL = (*PODS, *CONDITIONS, *STEPS, *OLD_STATUS)

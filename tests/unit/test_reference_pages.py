@@ -17,7 +17,7 @@ from etcd_operator.runtime.events import CONTROLLER
 from etcd_operator.runtime.metrics import Metrics
 
 ROOT = Path(__file__).parents[2]
-ORDERS = Identity("orders", "shop", "uid")
+ORDERS = Identity("orders", "shop", "UID")
 
 
 def text_of(page):

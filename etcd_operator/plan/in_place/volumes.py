@@ -107,7 +107,7 @@ def _why_useless(
     if pod is None:
         return ""
     if pod.error_reason in _NO_LOG:
-        return pod.error
+        return pod.error or pod.error_reason
     if (log := pod.reports.log) is not None:
         return "" if log.cluster_id == source.cluster_id else f"it has the data of cluster {hex_id(log.cluster_id)}"
     # The Pod is tried first, because another node may be able to mount the volume.

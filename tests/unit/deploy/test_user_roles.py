@@ -16,8 +16,8 @@ WRITE = ("create", "update", "patch", "delete", "deletecollection")
 @pytest.mark.parametrize(
     ("role", "verbs", "resources"),
     [
-        ("view", READ, ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdbackupstores")),
-        ("edit", WRITE, ("etcdclusters", "etcdclusters/scale", "etcdbackups")),
+        ("view", READ, ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdrestores", "etcdbackupstores")),
+        ("edit", WRITE, ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdrestores")),
         ("admin", WRITE, ("etcdbackupstores",)),
     ],
 )

@@ -83,7 +83,10 @@ def test_no_blocker_is_reported_in_normal_operation(observed: Observation) -> No
 
 
 def test_a_missing_quorum_is_reported() -> None:
-    message = "no quorum of members responds, so the operator adds, removes and replaces no member, and deletes no data"
+    message = (
+        "no quorum of members responds, so the operator adds, removes and replaces no member, and deletes no data; "
+        "status.recovery has the ways out"
+    )
     assert blocks(not_responding(STABLE)) == [Blocker("change the members", BlockReason.NO_QUORUM, message)]
 
 

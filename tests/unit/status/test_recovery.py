@@ -1,0 +1,84 @@
+"""Without a quorum, the status says what survives, the ways out, and what to apply."""
+
+from dataclasses import replace
+
+import yaml
+
+from etcd_operator.api.backup import BackupPhase
+from etcd_operator.api.restore import RestoreSpec
+from etcd_operator.observation import Unknown
+from tests.builders import (
+    CLUSTER_ID,
+    NOW,
+    a_backup,
+    losing,
+    not_responding,
+    reporting,
+)
+from tests.unit.plan.in_place import (
+    ID,
+    SELECTED,
+    SERVING,
+    A,
+    B,
+    C,
+    cut_off,
+    in_phase,
+)
+from tests.unit.status.write import status_of
+
+
+def a_good_backup(name, revision, **fields):
+    saved = {"phase": BackupPhase.COMPLETE, "saved_at": NOW, "store_name": "prod", "cluster_id": ID}
+    return a_backup(name, path=f"shop/orders/uid/{name}", revision=revision, **saved | fields)
+
+
+def without_quorum(*backups):
+    observed = cut_off(losing(reporting(SERVING, A, revision=8120), C), 2)
+    views = {A: replace(observed.etcd.views[A], agreed=Unknown("no leader"))}
+    return replace(observed, etcd=replace(observed.etcd, views=views, members=Unknown("no leader")), backups=backups)
+
+
+def spec_of(manifest):
+    defaults = {"acceptCorrupt": False, "paused": False, "stopFirst": False}
+    return RestoreSpec.parse(defaults | yaml.safe_load(manifest)["spec"])
+
+
+def test_the_plan_has_each_member_and_each_way_out():
+    assert status_of(without_quorum(a_good_backup("five", 7310)))["recovery"]["plan"].splitlines() == [
+        f"{A}  running, revision 8120",
+        f"{B}  node node-2 not ready",
+        f"{C}  claim gone",
+        "The highest revision seen is 8120.",
+        "1. Bring node-2 back: nothing is lost.",
+        (
+            "2. Switch node-2 off, and restore from the volumes (status.recovery.fromVolumes): the last writes are lost if "
+            "only the other members had them."
+        ),
+        (
+            "3. Restore the backup of 2026-11-22T12:00:00Z (status.recovery.fromBackup): all writes after revision 7310 "
+            "are lost."
+        ),
+    ]
+
+
+def test_the_manifests_name_this_cluster_and_never_claim_that_a_node_is_off():
+    backups = (
+        a_good_backup("good", 5),
+        a_good_backup("failed", 6, tested=False),
+        a_good_backup("replaced", 7, cluster_id="7"),
+    )
+    recovery = status_of(without_quorum(*backups))["recovery"]
+    volumes, backup = spec_of(recovery["fromVolumes"]), spec_of(recovery["fromBackup"])
+    assert (volumes.cluster_id, volumes.uses_own_volumes, volumes.stopped_nodes) == (CLUSTER_ID, True, ())
+    assert (backup.cluster_id, backup.source.path) == (CLUSTER_ID, "shop/orders/uid/good")
+
+
+def test_no_volumes_are_offered_if_none_is_left():
+    recovery = status_of(not_responding(losing(SERVING, A, B, C)))["recovery"]
+    assert (recovery.keys(), "nothing is lost" in recovery["plan"]) == ({"plan"}, False)
+
+
+def test_there_is_no_plan_with_a_quorum_or_during_a_restore():
+    assert "recovery" not in status_of(SERVING)
+    assert "recovery" not in status_of(in_phase(without_quorum(), "Preparing", SELECTED))
