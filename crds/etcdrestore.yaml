@@ -50,8 +50,10 @@ spec:
                   message: "set exactly one source: backup or volumes"
                 - rule: >-
                     self.clusterName == oldSelf.clusterName && self.clusterID == oldSelf.clusterID &&
-                    self.?backup == oldSelf.?backup && self.?volumes == oldSelf.?volumes &&
-                    self.acceptCorrupt == oldSelf.acceptCorrupt && self.?storageClassName == oldSelf.?storageClassName
+                    self.acceptCorrupt == oldSelf.acceptCorrupt && has(self.backup) == has(oldSelf.backup) &&
+                    (has(self.backup) ? self.backup == oldSelf.backup : has(self.volumes) && self.volumes == oldSelf.volumes) &&
+                    has(self.storageClassName) == has(oldSelf.storageClassName) &&
+                    (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)
                   message: "only paused, stopFirst and stoppedNodes can change: delete this EtcdRestore, and apply another"
               properties:
                 clusterName:

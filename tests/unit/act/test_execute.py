@@ -13,7 +13,7 @@ from etcd_operator import pki
 from etcd_operator.act.execute import Executor
 from etcd_operator.act.membership import MembershipExecutor
 from etcd_operator.kube.errors import AlreadyExists, Conflict, NotFound, Refused
-from etcd_operator.plan.model import Create, CreateCA, Delete, Patch, Step
+from etcd_operator.plan.model import Create, CreateCA, Delete, KeepCA, Patch, Step
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import cluster_labels
 from tests.builders import (
@@ -219,3 +219,15 @@ def _stored(kube: FakeKube, observed: Observation) -> Observation:
         meta = replace(found.meta, uid=about["uid"], resource_version=about["resourceVersion"])
         observed = having(observed, replace(a_secret(found.meta.name, found.data), meta=meta))
     return observed
+
+
+async def test_a_kept_ca_belongs_to_the_claims_and_can_be_used_again(kube):
+    observed, name = an_observation(Stage.STABLE), IDENTITY.kept_ca_secret
+    owners = tuple(claim.meta for claim in observed.claims.values())
+    await do(kube, KeepCA(name, IDENTITY.client_ca_secret, {}, owners, None, "keep"), observed)
+    references = kube.objects[Kind.SECRET, "shop", name]["metadata"]["ownerReferences"]
+    assert [(each["kind"], each["uid"]) for each in references] == [
+        ("PersistentVolumeClaim", each.uid) for each in owners
+    ]
+    await do(kube, CreateCA("again", "again", {}, "restore", copy_of=name), observed)
+    assert secret(kube, name) == secret(kube, "again") == observed.secrets[IDENTITY.client_ca_secret].data

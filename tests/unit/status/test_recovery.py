@@ -52,12 +52,12 @@ def test_the_plan_has_each_member_and_each_way_out():
         "The highest revision seen is 8120.",
         "1. Bring node-2 back: nothing is lost.",
         (
-            "2. Switch node-2 off, and restore from the volumes (status.recovery.fromVolumes): the last writes are lost if "
-            "only the other members had them."
+            "2. Switch node-2 off, and restore from the volumes (status.recovery.fromVolumes): the last writes are "
+            "lost if only the other members had them."
         ),
         (
-            "3. Restore the backup of 2026-11-22T12:00:00Z (status.recovery.fromBackup): all writes after revision 7310 "
-            "are lost."
+            "3. Restore the backup of 2026-11-22T12:00:00Z (status.recovery.fromBackup): all writes after revision "
+            "7310 are lost."
         ),
     ]
 
