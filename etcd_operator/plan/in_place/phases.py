@@ -6,7 +6,7 @@
 | Stopping | the old cluster | too few old members may run to acknowledge a write |
 | Restoring | the old cluster | the first member has the data |
 | Starting | the new cluster | clients can connect |
-| Cancelling | the old cluster | no Pod of the restore is left |
+| Cancelling | the old cluster | no Pod or Secret of the new members is left |
 """
 
 from __future__ import annotations
@@ -24,9 +24,10 @@ from etcd_operator.plan.facts.in_place import is_needless, last_revision, may_st
 from etcd_operator.plan.in_place.fence import abandoned, fence, fence_blocker, stop_pods
 from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, prepare
 from etcd_operator.plan.in_place.views import earlier_uids, new_view, old_view
-from etcd_operator.plan.model import Blocker, Plan, save
+from etcd_operator.plan.model import Blocker, Delete, Plan, save
 from etcd_operator.plan.restore_pods import deletion
 from etcd_operator.record import InPlace, MembershipRecord, PendingCleanup, Replaced
+from etcd_operator.resources.kinds import Kind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -103,16 +104,28 @@ class _Moment:
         return self._beside_old(plan, "waiting") if self.run.phase is Phase.PREPARING else self._saving(plan, "waiting")
 
     def cancelling(self) -> Plan:
-        """Delete the Pods of the restore, one of which may have an old member's volume mounted. Then forget it."""
-        state, observed = self.state, self.state.observed
-        plan = stop_pods(state, self.new.named, Action.CANCEL_RESTORE, force=True)
-        if plan is None and (pods := {**observed.restore_pods, **observed.volume_pods}):
-            steps = (deletion(state, pod, f"Pod {name} is no longer needed") for name, pod in pods.items())
-            words = f"deleting {', '.join(sorted(pods))}"
-            plan = Plan(Action.CANCEL_RESTORE, words, self.new, tuple(filter(None, steps)), requeue_after=1.0)
+        """Delete what the restore has started, and then forget it."""
+        plan = stop_pods(self.state, self.new.named, Action.CANCEL_RESTORE, force=True) or self._leftovers()
         if plan is None:
             return self._forget(f"EtcdRestore {self.run.name} is cancelled")
         return self._saving(replace(plan, record=self.new), "cancelling")
+
+    def _leftovers(self) -> Plan | None:
+        """Delete the other Pods of the restore, which may mount an old member's volume, and the new members' Secrets.
+
+        Without its Secret, a member can't start in a Pod that a late request creates.
+        """
+        observed = self.state.observed
+        pods = {**observed.restore_pods, **observed.volume_pods}
+        secrets = [each for name, each in observed.secrets.items() if name in self.new.named and not each.meta.deleting]
+        if not pods and not secrets:
+            return None
+        steps = (
+            *filter(None, (deletion(self.state, pod, f"Pod {name} is no longer needed") for name, pod in pods.items())),
+            *(Delete(Kind.SECRET, each.meta, f"{each.meta.name} will not start") for each in secrets),
+        )
+        words = f"deleting the objects of {', '.join(sorted({*pods, *(each.meta.name for each in secrets)}))}"
+        return Plan(Action.CANCEL_RESTORE, words, self.new, steps, requeue_after=1.0)
 
     def _preparing(self, request: RestoreRequest) -> Plan:
         spec = request.spec
