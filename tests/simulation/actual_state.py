@@ -10,6 +10,7 @@ from tests.simulation import network
 
 if TYPE_CHECKING:
     from etcd_operator.etcd.client import Member
+    from tests.simulation.raft import DataDirectory
     from tests.simulation.world import World
 
 
@@ -72,12 +73,19 @@ def member_at(url: str) -> str:
 
 
 def actual_state(world: World) -> ActualState:
-    """Return the state at this moment. Once a cluster ID is recorded, only that cluster counts."""
+    """Return the state at this moment. Once a cluster ID is recorded, only that cluster counts.
+
+    While a restore in place has none recorded, only the data of the recorded members counts.
+    """
     etcd = world.etcd
     recorded = world.status.get("clusterID")
-    leader = next((one for one in etcd.leaders if recorded in {None, hex_id(one.data.cluster_id)}), None)
-    ours = (data for data in etcd.stored.values() if recorded in {None, hex_id(data.cluster_id)})
-    stored = sorted(ours, key=lambda data: data.log.up_to_date)
+    named = world.record.all_members if recorded is None and "inPlace" in world.status else None
+
+    def counts(data: DataDirectory) -> bool:
+        return recorded in {None, hex_id(data.cluster_id)} and (named is None or data.name in named)
+
+    leader = next((one for one in etcd.leaders if counts(one.data)), None)
+    stored = sorted(filter(counts, etcd.stored.values()), key=lambda data: data.log.up_to_date)
     known = stored if leader is None else [leader.data]
     listed = known[-1].log.members if known else ()
     by_id = {member.id: member_at(member.peer_urls[0]) for member in listed}

@@ -1,9 +1,11 @@
-"""The simulated controllers: they collect garbage, and bind, expand and release claims."""
+"""The simulated controllers: they collect garbage, bind, expand and release claims, and take backups."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.times import timestamp
+from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observe.parse import SELECTED_NODE
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.quantity import whole_number
@@ -49,10 +51,25 @@ def release_claims(server: ApiServer, etcd: Etcd) -> None:
     for claim in server.list(Kind.CLAIM):
         metadata = claim["metadata"]
         pods = (pod for pod in server.list(Kind.POD, metadata["namespace"]) if "nodeName" in pod["spec"])
-        used = any(claim_of(pod) == metadata["name"] for pod in pods)
+        used = any(metadata["name"] in claims_of(pod) for pod in pods)
         if "deletionTimestamp" in metadata and PVC_PROTECTION in metadata["finalizers"] and not used:
             server.patch(Kind.CLAIM, metadata["namespace"], metadata["name"], {"metadata": {"finalizers": None}})
             etcd.remove_volume(metadata["uid"])
+
+
+def take_backups(server: ApiServer, etcd: Etcd) -> None:
+    """Take each EtcdBackup one phase further while there is a leader. backups.py simulates their Jobs in detail."""
+    for backup in server.list(Kind.BACKUP) if etcd.leaders else ():
+        data, phase = etcd.leaders[0].data, backup.get("status", {}).get("phase")
+        saved = {
+            "createdAt": timestamp(server.now),
+            "clusterID": hex_id(data.cluster_id),
+            "revision": data.log.revision,
+        }
+        if phase != "Complete":
+            status = {"phase": "Complete", **saved} if phase else {"phase": "Running"}
+            about = backup["metadata"]
+            server.patch(Kind.BACKUP, about["namespace"], about["name"], {"status": status}, status=True)
 
 
 def bind_claim(server: ApiServer, etcd: Etcd, claim: Json, *, node: str) -> bool:
@@ -110,7 +127,12 @@ def warn(server: ApiServer, metadata: Json, reason: str, message: str) -> None:
         server.create(Kind.CORE_EVENT, metadata["namespace"], {"metadata": {"name": name}, **body})
 
 
+def claims_of(pod: Json) -> list[str]:
+    """Return the names of the claims that a Pod mounts."""
+    claims = (volume.get("persistentVolumeClaim") for volume in pod["spec"]["volumes"])
+    return [claim["claimName"] for claim in claims if claim is not None]
+
+
 def claim_of(pod: Json) -> str:
-    """Return the name of the claim that a Pod mounts; empty if it mounts none."""
-    claims = [volume["persistentVolumeClaim"] for volume in pod["spec"]["volumes"] if "persistentVolumeClaim" in volume]
-    return str(claims[0]["claimName"]) if claims else ""
+    """Return the name of the first claim that a Pod mounts; empty if it mounts none."""
+    return next(iter(claims_of(pod)), "")

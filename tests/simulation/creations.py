@@ -262,7 +262,7 @@ UNOWNED = (
     _unowned(
         Kind.SECRET,
         f"{NAME}-client",
-        {CLUSTER: NAME, CLUSTER_UID: f"etcdcluster-{NAME}-1"},
+        {CLUSTER: NAME, CLUSTER_UID: f"1-etcdcluster-{NAME}"},
         when=triggers.named,
     ),
     _unowned(Kind.SECRET, f"{NAME}-peer-ca", {}),

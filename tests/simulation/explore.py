@@ -35,7 +35,7 @@ LATEST = timedelta(seconds=WRITE_TIMEOUT)
 LATEST_IN_ETCD = timedelta(seconds=10)
 """The same for a change of etcd: the client gives up after four seconds, and etcd itself a little later."""
 
-STALE = (Kind.CLUSTER, Kind.POD, Kind.CLAIM, Kind.SECRET, Kind.SERVICE, Kind.BUDGET)
+STALE = (Kind.CLUSTER, Kind.POD, Kind.CLAIM, Kind.SECRET, Kind.SERVICE, Kind.BUDGET, Kind.RESTORE)
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ import re
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from etcd_operator.etcd.errors import hex_id
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from etcd_operator.resources.ownership import TRAFFIC_STOPPED_AT
@@ -18,6 +19,7 @@ from etcd_operator.resources.restore_pod import RESTORES
 from etcd_operator.resources.secret import INITIAL_CLUSTER
 from etcd_operator.startcheck.check import members_of
 from tests.simulation.kubernetes import secret_data
+from tests.simulation.lineage import owed
 from tests.simulation.reconfiguration import HEALTH_INTERVAL
 from tests.simulation.scenario import NAMESPACE
 
@@ -38,6 +40,8 @@ _IGNORED = (
     "id",
     "finishedAt",
     "newRevision",
+    "lastRevision",
+    "completedAt",
 )
 _BLOB = re.compile(r"blob:[0-9a-f]{16}")
 _CACHE: dict[str, tuple[str, ...]] = {}
@@ -58,14 +62,19 @@ def forget() -> None:
 
 
 def _renamed(text: str, world: World) -> str:
-    """Replace member names by their position: recorded members, then those pending cleanup, then all others."""
+    """Replace member names by their position: recorded members, then those pending cleanup, then all others.
+
+    A cluster ID is replaced by the position of the first member with its data.
+    """
     record = world.record
     former = (removed.member for removed in record.pending_cleanup)
-    order = dict.fromkeys((*record.all_members, *former, *world.history.named))
+    order = dict.fromkeys((*record.all_members, *former, *world.history.named, *world.lineage.attempts))
     if not order:
         return text
     places = {name: f"member {place}" for place, name in enumerate(order)}
-    return re.sub("|".join(map(re.escape, order)), lambda found: places[found[0]], text)
+    ids = {data.name: hex_id(data.cluster_id) for data in world.etcd.stored.values()}
+    places |= {ids[name]: f"cluster of {places[name]}" for name in reversed(order) if name in ids}
+    return re.sub("|".join(map(re.escape, places)), lambda found: places[found[0]], text)
 
 
 def _objects(world: World) -> Iterator[str]:
@@ -116,6 +125,8 @@ def _status_lines(status: Json) -> Iterator[str]:
         match key:
             case "clusterID":
                 yield "status: bootstrapped"
+            case "recovery":
+                yield f"status {key}: {sorted(value)}"
             case "members" | "conditions":
                 yield from (f"status {key}: {json.dumps(_without_ignored(entry), sort_keys=True)}" for entry in value)
             case "membership":
@@ -192,6 +203,9 @@ def _age(world: World, since: datetime) -> int:
 def _history(world: World) -> Iterator[str]:
     history = world.history
     yield f"history: {world.phase} {world.operator_down} {len(history.acknowledged)}"
+    lineage = world.lineage
+    yield f"lineage: {lineage.running} {lineage.completed} {lineage.misled} {lineage.newest_write}"
+    yield f"owed: {sorted(owed(world))}"
     for what in ("served", "voted", "removed", "removed_by_operator", "removed_by_user"):
         yield from (f"{what}: {name}" for name in getattr(history, what))
 

@@ -11,6 +11,7 @@ from etcd_operator.resources.kinds import Kind
 from tests.simulation import (
     admission,
     events,
+    in_place_accidents,
     membership,
     outcomes,
     restores,
@@ -148,6 +149,7 @@ ALL: dict[str, tuple[Scenario, tuple[Event, ...]]] = {
         (CREATION, _DURING_CREATION),
         (restores.RESTORE, _DURING_RESTORE),
         (restores.OLD_STATUS, _OLD_STATUSES),
+        *in_place_accidents.ALL,
         (
             SCALE_UP,
             _during_change(*_member_accidents(3), *_member_accidents(3, 4)[:6], *_member_accidents(0), sizes=(3, 1)),

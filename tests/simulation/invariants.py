@@ -6,22 +6,22 @@
 | I2 | members are added as learners that are ready to join; a lost one is only removed if one is ready or none can be |
 | I3 | no voter that serves is stopped unless a quorum serves without it; no Pod is deleted that may come back |
 | I4 | no Pod starts with `--initial-cluster-state=new` once the cluster ID is recorded |
-| I5 | at most one cluster has a leader, and it has the recorded cluster ID |
+| I5 | at most one cluster has a leader, and it has the recorded cluster ID or is that of a running restore |
 | I6 | a claim is deleted only if etcd doesn't list its member, and no process of the cluster uses it |
 | I7 | nothing is deleted while no quorum responds |
 | I8 | no member runs on the data of another one, and no removed member starts again |
-| I9 | the leader has every acknowledged write |
+| I9 | the leader has every acknowledged write, except those that a restore was asked to discard |
 | I11 | no secret is in the status or in events |
 | I14 | no process starts on an empty directory under an identity that clients could have written to |
 | I15 | clients reach a restored cluster only once two members have its data, or the only one |
-| I16 | nothing is restored once clients have reached the cluster |
+| I16 | nothing is restored once clients have reached the cluster, unless an EtcdRestore asks for it |
 | I17 | claims of members that clients reach are marked, so that no later cluster with this name overlooks their data |
 
 Besides, the operator touches no object that isn't its own, does nothing while paused, and uses no name twice. Clients
 reach only voters for which bootstrap is disabled, and are sent to other members before one stops. The budget counts a
 voter before it votes. Claims can only grow, one at a time. There are never more members than requested, except for one
 while members are replaced for their volumes. I13 and the liveness rules are checked at the end of a run (outcomes.py),
-L4 by `rest`.
+L4 by `rest`. restore_invariants.py has the rules of a restore in place.
 
 Three rules can't be broken in a world with one cluster and one operator. Other tests check them:
 
@@ -41,6 +41,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.cluster import ClusterSpec
+from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.record import RemovalCause
 from etcd_operator.resources.kinds import Kind
@@ -48,15 +49,17 @@ from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, KEPT_CA, SERVING, TRUE
 from etcd_operator.resources.pod import START_CHECK_CONTAINER
 from etcd_operator.resources.quantity import whole_number
-from etcd_operator.resources.restore_pod import RESTORES
 from etcd_operator.resources.secret import INITIAL_CLUSTER
 from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since
+from etcd_operator.resources.volume_pod import MARK
 from etcd_operator.startcheck.check import members_of
 from tests.simulation import storage
 from tests.simulation.actual_state import ActualState, actual_state, member_at
 from tests.simulation.changes import Add, Change, MoveLeader, Promote, Remove
 from tests.simulation.kube_client import Verb
 from tests.simulation.kubernetes import merged, secret_data
+from tests.simulation.lineage import owed, writes_in
+from tests.simulation.restore_pods import restores
 from tests.simulation.scenario import NAME, NAMESPACE
 
 if TYPE_CHECKING:
@@ -84,11 +87,13 @@ def require(world: World, holds: bool, rule: str) -> None:  # noqa: FBT001 - rea
 
 def check_call(world: World, call: Call | Change, *, late: bool) -> None:
     """Check a call of the operator just before it is carried out; `late` if it was planned long ago."""
+    if world.lineage.rewound:
+        return
     if isinstance(call, Change):
         if not late:
             _changes_safely(world, call)
         return
-    if not _succeeds(world, call):
+    if not succeeds(world, call):
         return
     if call.kind is Kind.EVENT or call.status:
         _contains_no_secret(world, call)
@@ -98,7 +103,7 @@ def check_call(world: World, call: Call | Change, *, late: bool) -> None:
     _writes_safely(world, call, late=late)
 
 
-def _succeeds(world: World, call: Call) -> bool:
+def succeeds(world: World, call: Call) -> bool:
     """Return whether the API server accepts the call: the name is free, or the object is the one that was observed."""
     found = world.server.find(call.kind, call.namespace, call.name)
     if call.verb is Verb.CREATE:
@@ -124,7 +129,7 @@ def _writes_safely(world: World, call: Call, *, late: bool) -> None:
         case Verb.DELETE, Kind.CLAIM:
             _deletes_no_data(world, call)
         case Verb.DELETE, Kind.POD:
-            if world.bootstrapped and not late:
+            if world.bootstrapped and not late and not _stops_for_restore(world, call):
                 _disrupts_nothing(world, call)
         case Verb.DELETE, _ if world.bootstrapped:
             require(world, call.name not in world.record.all_members, f"I3: deletes what a member needs: {call}")
@@ -132,6 +137,11 @@ def _writes_safely(world: World, call: Call, *, late: bool) -> None:
             _keeps_bootstrap_disabled(world, call)
         case _:
             pass
+
+
+def _stops_for_restore(world: World, call: Call) -> bool:
+    """Return whether the Pod is one of a restore, or the status says that a restore stops the members."""
+    return world.record.is_fenced or restores(world.server.get(call.kind, call.namespace, call.name))
 
 
 def after_call(world: World, call: Call | Change) -> History:
@@ -286,7 +296,13 @@ def _touches_only_its_own(world: World, call: Call) -> None:
     owners = {owner["uid"] for owner in metadata.get("ownerReferences", ())}
     if (call.kind is Kind.CLAIM and not owners) or KEPT_CA in metadata.get("labels", {}):
         owners = {metadata.get("labels", {}).get(CLUSTER_UID)}
-    require(world, owners == {uid}, f"changes an object that it doesn't own: {call}")
+    # A restore releases and marks the claims of the clusters that it has replaced, also of a deleted EtcdCluster.
+    replaced = call.kind is Kind.CLAIM and metadata.get("labels", {}).get(CLUSTER_ID) in world.lineage.earlier
+    require(
+        world,
+        owners == {uid} or (replaced and bool(world.lineage.completed)),
+        f"changes an object that it doesn't own: {call}",
+    )
 
 
 def _starts_safely(world: World, call: Call, *, late: bool) -> None:
@@ -295,10 +311,13 @@ def _starts_safely(world: World, call: Call, *, late: bool) -> None:
     A call that was under way when the cluster bootstrapped may still say `new`: then the member's Secret decides. A
     removed member may be started once more while no quorum can report its removal.
     """
+    if restores(call.body):
+        in_place = "inPlace" in world.status or (bool(world.lineage.running) and bool(world.stale_kinds))
+        asked = in_place or (bool(world.lineage.completed) and call.body["spec"]["containers"][0]["name"] == MARK)
+        require(world, late or asked or not world.history.served, f"I16: restores a cluster with clients: {call}")
+        return
     unsure = late or call.name in _leaving(world) or not actual_state(world).agreed or bool(world.unreachable)
     require(world, unsure or call.name not in world.history.removed, f"I8: starts a removed member: {call}")
-    restores = RESTORES in call.body["metadata"]["labels"]
-    require(world, late or not (restores and world.history.served), f"I16: restores a cluster with clients: {call}")
     arguments = call.body["spec"]["containers"][0]["args"]
     if not world.bootstrapped or "--initial-cluster-state=new" not in arguments:
         return
@@ -318,7 +337,7 @@ def _lets_clients_in(world: World, call: Call, *, late: bool) -> None:
         claim = world.observed.find(Kind.CLAIM, NAMESPACE, call.name)
         marked = claim is None or CLUSTER_ID in claim["metadata"]["labels"]
         require(world, marked, f"I17: clients reach a member whose claim isn't marked: {call}")
-    if "restore" not in world.status or world.history.served or late:
+    if "restore" not in world.status or world.history.served & set(world.members) or late:
         return
     enough = actual_state(world).size >= min(2, world.replicas)
     require(world, enough, f"I15: clients reach a restored cluster before two members have its data: {call}")
@@ -443,6 +462,8 @@ def _members_in(text: bytes) -> frozenset[str]:
 
 def check_always(world: World) -> History:
     """Check what must be true at every moment, and return the history up to now."""
+    if world.lineage.rewound:
+        return world.history
     history, known = world.history, actual_state(world)
     repeated = history.served & {member_at(url) for url in world.etcd.first_starts}
     require(world, not repeated, f"I14: started on an empty directory under an old identity: {sorted(repeated)}")
@@ -465,11 +486,12 @@ def check_always(world: World) -> History:
         name = pod["metadata"]["name"]
         require(world, name not in may_bootstrap(world, name), f"clients reach {name}, which may still bootstrap")
         require(world, name not in known.learners, f"clients reach {name}, which has no vote")
+    in_charge = known.agreed and (world.bootstrapped or "inPlace" not in world.status)
     return replace(
         history,
         served=history.served | (known.started if reached else frozenset()),
         voted=history.voted | (known.started & frozenset(known.voters) if reached else frozenset()),
-        removed=history.removed | (history.served - known.names if known.agreed else frozenset()),
+        removed=history.removed | (history.served - known.names if in_charge else frozenset()),
         # A replica that observed earlier may still choose the member that a user has just removed.
         removed_by_operator=history.removed_by_operator | (history.removed_by_user & _leaving(world)),
         named=_names(world),
@@ -508,19 +530,24 @@ def _one_cluster(world: World) -> None:
     leaders = [leader for leader in world.etcd.leaders if not _is_stranded(world, leader)]
     require(world, len(leaders) <= 1, f"I5: {len(leaders)} clusters have a leader at the same time")
     for leader in leaders:
+        if "inPlace" in world.status and leader.member in world.lineage.attempts:
+            require(world, world.record.is_fenced, "I5: the new cluster runs before the old one is stopped")
+            continue
         if world.bootstrapped:
             same = f"{leader.data.cluster_id:x}" == world.status["clusterID"]
             require(world, same, "I5: a quorum runs under another cluster ID than the recorded one")
-        written = {(put.key, put.value) for put in leader.data.log.puts}
-        expected = (*world.history.restored, *world.history.acknowledged)
-        lost = [key for key, value in expected if (key, value) not in written]
+        lost = sorted(key for key, _ in owed(world) - writes_in(leader.data))
         require(world, not lost, f"I9: acknowledged writes are lost: {lost}")
 
 
 def _is_stranded(world: World, leader: Process) -> bool:
-    """Return whether an abandoned first start still runs on a node that can't be reached. It never had clients."""
+    """Return whether a cluster that was given up still runs on a node that can't be reached.
+
+    It is a first start, which never had clients, or a user has wrongly said that its nodes are switched off.
+    """
     given_up = leader.member in _retired(world) and leader.member not in world.history.served
-    return given_up and world.nodes.sandboxes[leader.pod].node in world.nodes.silent
+    lied_about = world.lineage.misled and hex_id(leader.data.cluster_id) != world.status.get("clusterID")
+    return (given_up or lied_about) and world.nodes.sandboxes[leader.pod].node in world.nodes.silent
 
 
 def _names(world: World) -> tuple[str, ...]:

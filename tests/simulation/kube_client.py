@@ -45,7 +45,7 @@ class Call:
         if not self.status:
             return " at once" if self.grace_seconds == 0 else ""
         status = self.body["status"]
-        words = [str(part) for part in (status.get("membership"), status.get("plan", {}).get("message")) if part]
+        words = [str(part) for part in (status.get("membership"), status.get("plan", status).get("message")) if part]
         return f" ({'; '.join(words or status)})"
 
     def carry_out(self, server: ApiServer) -> Json:

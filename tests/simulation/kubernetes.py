@@ -34,7 +34,9 @@ PVC_PROTECTION = "kubernetes.io/pvc-protection"
 _VERSIONS = itertools.count(100)
 """One counter for all servers: even among copies that have diverged, a resourceVersion has only one content."""
 
-_WITH_STATUS = frozenset({Kind.CLUSTER, Kind.BACKUP, Kind.JOB, Kind.POD, Kind.CLAIM, Kind.SERVICE, Kind.BUDGET})
+_WITH_STATUS = frozenset(
+    {Kind.CLUSTER, Kind.BACKUP, Kind.RESTORE, Kind.JOB, Kind.POD, Kind.CLAIM, Kind.SERVICE, Kind.BUDGET}
+)
 
 
 def merged(base: Any, patch: Any) -> Any:
@@ -223,7 +225,7 @@ def _admitted(kind: Kind, body: Json) -> Json:
             body["status"] = {"phase": "Pending"}
         case Kind.POD:
             body["status"] = {"phase": "Pending", "qosClass": "Burstable"}
-        case Kind.CLUSTER | Kind.BACKUP:
+        case Kind.CLUSTER | Kind.BACKUP | Kind.RESTORE:
             body["metadata"]["generation"] = 1
         case _:
             pass
@@ -242,8 +244,9 @@ def _require(body: Json, precondition: Precondition | None) -> None:
 
 def _require_allowed(old: Json, new: Json) -> None:
     """Enforce the transition rules of crds/etcdcluster.yaml that depend on the status."""
-    status = old.get("status", {})
-    if "clusterID" in status and new.get("status", {}).get("clusterID") != status["clusterID"]:
+    status, changed = old.get("status", {}), new.get("status", {})
+    kept = changed.get("clusterID", changed.get("inPlace", {}).get("clusterID"))
+    if "clusterID" in status and kept != status["clusterID"]:
         raise Refused(
             "status.clusterID can't change once it is set: use the previous value", code=422, reason="Invalid"
         )

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.times import timestamp
 from etcd_operator.resources.kinds import Kind
 from tests.simulation import pod_status, restore_pods
-from tests.simulation.controllers import claim_of
+from tests.simulation.controllers import claim_of, claims_of
 from tests.simulation.kubelet import Kubelet, Sandbox
 from tests.simulation.pod_status import report, stages
 from tests.simulation.restore_pods import NO_BACKUP, BackupStore, restores
@@ -170,18 +170,20 @@ class Nodes:
             self.server.remove(Kind.POD, metadata["namespace"], metadata["name"])
 
     def _restore(self, pod: Json) -> None:
-        """Run a Pod that finds or restores a backup: it starts, and has ended a second later."""
+        """Run a Pod of a restore: it starts, and has ended a second later."""
         metadata = pod["metadata"]
         if "deletionTimestamp" in metadata:
             self.sandboxes.pop(metadata["uid"], None)
             self.server.remove(Kind.POD, metadata["namespace"], metadata["name"])
+        elif pod["status"]["phase"] == "Succeeded":
+            return
         elif metadata["uid"] not in self.sandboxes:
             self.sandboxes[metadata["uid"]] = Sandbox(pod["spec"]["nodeName"], "10.244.0.1", "", {})
             report(self.server, pod, restore_pods.running(pod))
-        elif pod["status"]["phase"] == "Running":
-            claim = self.server.find(Kind.CLAIM, metadata["namespace"], claim_of(pod))
-            uid = "" if claim is None else claim["metadata"]["uid"]
-            report(self.server, pod, restore_pods.ended(pod, self.etcd, self.store, uid, now=self.server.now))
+        else:
+            claims = (self.server.find(Kind.CLAIM, metadata["namespace"], name) for name in claims_of(pod))
+            uids = ["" if claim is None else claim["metadata"]["uid"] for claim in claims]
+            report(self.server, pod, restore_pods.ended(pod, self.etcd, self.store, uids, now=self.server.now))
 
     def _end_orphans(self) -> None:
         """End processes whose Pod is gone, on nodes whose kubelet can reach the API server."""

@@ -353,7 +353,7 @@ def _in_order(world: World, *, members: int, plan: str, kept: int | None = 0) ->
     for kind in (Kind.POD, Kind.SERVICE, Kind.SECRET):
         stray = sorted(_members_of(world, kind) - set(world.members))
         require(world, not stray, f"stray objects of kind {kind.value.kind}: {stray}")
-    claims = _members_of(world, Kind.CLAIM) - set(world.members)
+    claims = _members_of(world, Kind.CLAIM) - {*world.members, *world.lineage.attempts}
     removed = world.history.removed_by_user
     right = claims <= removed if kept is None else len(claims) == kept
     require(world, right, f"the claims of {sorted(claims)} are kept, expected {kept or sorted(removed)}")

@@ -1,4 +1,4 @@
-"""The simulated store of backups, and how the kubelet runs the Pods that find and restore one."""
+"""The simulated store of backups, and how the kubelet runs the Pods of a restore."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.times import timestamp
+from etcd_operator.etcd.errors import hex_id
 from etcd_operator.resources.flags import DATA_DIR
-from etcd_operator.resources.restore_pod import FETCH, FIND, PUBLISH, RESTORE, RESTORES
+from etcd_operator.resources.restore_pod import COPY, FETCH, FIND, PUBLISH, RESTORE, RESTORES
+from etcd_operator.resources.volume_pod import INSPECT, MARK
 from etcd_operator.startcheck.check import create_links
+from tests.simulation.controllers import FULL
 from tests.simulation.pod_status import condition
 from tests.simulation.raft import DataDirectory, Put, cluster_id, initial_log, initial_members
 from tests.simulation.volumes import Mounted, initialised, with_wal
@@ -22,22 +25,35 @@ if TYPE_CHECKING:
     from tests.simulation.etcd import Etcd
 
 PATH = "shop/orders/an-earlier-uid/20261122-110000"
+LATEST_PATH = "shop/orders/this-uid/20261122-120000"
 _SIZE = 20480
+_TIME = "2026-11-22T11:00:00Z"
+
+Keys = tuple[tuple[bytes, bytes], ...]
+
+
+class _FailedError(Exception):
+    """A container exits with an error: its name, and the agent's reason and message."""
 
 
 @dataclass(frozen=True, slots=True)
 class BackupStore:
-    """A store with one backup of these `keys` and values, or None. It responds only while it is `available`."""
+    """A store with a backup of these `keys` and values, or None. It responds only while it is `available`.
 
-    keys: tuple[tuple[bytes, bytes], ...] | None = None
+    The backup at LATEST_PATH has the keys `latest` of the cluster with the ID `latest_of`.
+    """
+
+    keys: Keys | None = None
     available: bool = True
+    latest: Keys | None = None
+    latest_of: str = ""
 
 
 NO_BACKUP = BackupStore()
 
 
 def restores(pod: Json) -> bool:
-    """Return whether this is a Pod that finds or restores a backup."""
+    """Return whether this is a Pod that finds a backup, or inspects, restores or marks a volume."""
     return RESTORES in pod["metadata"].get("labels", {})
 
 
@@ -48,34 +64,100 @@ def running(pod: Json) -> Json:
     return {"phase": "Running", "conditions": [condition("PodScheduled", holds=True)], "containerStatuses": [container]}
 
 
-def ended(pod: Json, etcd: Etcd, store: BackupStore, claim: str, *, now: datetime) -> Json:
-    """Run the Pod to its end, and return its status. `claim` is the UID of its claim."""
-    finds = pod["spec"]["containers"][0]["name"] == FIND
-    if not store.available or store.keys is None:
-        reason = "StoreUnavailable" if not store.available else "NotFound"
-        error = {"error": {"reason": reason, "message": "the store has no backup"}}
-        return _status(now, {FIND if finds else FETCH: error}, code=4 if reason == "StoreUnavailable" else 5)
-    revision = 1 + len(store.keys)
-    if finds:
-        manifest = {
-            "createdAt": "2026-11-22T11:00:00Z",
-            "snapshot": {"sizeBytes": _SIZE, "revision": revision},
-            "data": {"file": "snapshot-1.db.zst"},
-            "etcd": {"version": "3.6.16"},
-        }
-        return _status(now, {FIND: {"path": PATH, "state": "Verified", "manifest": manifest}})
-    earlier = initialised(etcd.volumes[claim])
-    _restore(pod, etcd, store.keys, claim)
-    fetched = {"revision": revision, "alarms": [], "authentication": False, "storageVersion": ""}
-    return _status(now, {FETCH: fetched, RESTORE: {}, PUBLISH: {"databaseBytes": _SIZE, "earlier": earlier}})
+def readable(etcd: Etcd, claim: str) -> DataDirectory | None:
+    """Return the data on the volume of the claim with this UID; None if there is none, or its log is damaged."""
+    return etcd.stored.get(claim) if etcd.damaged.get(claim, FULL) == FULL else None
 
 
-def _restore(pod: Json, etcd: Etcd, keys: tuple[tuple[bytes, bytes], ...], claim: str) -> None:
-    """Do what etcdutl and etcd_operator/startcheck/publish.py do: data that is there already stays."""
-    if initialised(etcd.volumes[claim]):
-        return
-    arguments = next(each["args"] for each in pod["spec"]["initContainers"] if each["name"] == RESTORE)
-    flags = dict(argument.removeprefix("--").partition("=")[::2] for argument in arguments)
+def ended(pod: Json, etcd: Etcd, store: BackupStore, claims: list[str], *, now: datetime) -> Json:
+    """Run the Pod to its end, and return its status. `claims` are the UIDs of its claims."""
+    containers = {
+        each["name"]: each["args"] for each in (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"])
+    }
+    try:
+        return _status(now, _reports(containers, etcd, store, claims))
+    except _FailedError as failed:
+        container, reason, message = failed.args
+        return _status(now, {container: {"error": {"reason": reason, "message": message}}}, code=4)
+
+
+def _reports(containers: dict[str, list[str]], etcd: Etcd, store: BackupStore, claims: list[str]) -> dict[str, Json]:
+    """Do what the containers with these arguments do, and return their reports."""
+    if FIND in containers:
+        return {FIND: _found(store, containers[FIND][1])}
+    if INSPECT in containers:
+        return {INSPECT: _inspected(_log_on(etcd, claims[0], INSPECT))}
+    if MARK in containers:
+        _mark(etcd, claims[0])
+        return {MARK: {}}
+    if COPY in containers:
+        keys = _replayed(_log_on(etcd, claims[1], COPY), _flags(containers[COPY]))
+    else:
+        keys = _download(store, containers[FETCH][1], FETCH)
+    if claims[0] not in etcd.volumes:
+        raise _FailedError(RESTORE, "LocalFailure", "the volume is gone")
+    earlier = initialised(etcd.volumes[claims[0]])
+    published = {"databaseBytes": _SIZE, "earlier": earlier, "used": earlier and etcd.stored[claims[0]].log.term > 1}
+    if not earlier:
+        _restore(_flags(containers[RESTORE]), etcd, keys, claims[0])
+    fetched = {"revision": 1 + len(keys), "alarms": [], "authentication": False, "storageVersion": ""}
+    return {FETCH: fetched, RESTORE: {}, PUBLISH: published}
+
+
+def _flags(arguments: list[str]) -> dict[str, str]:
+    return dict(argument.removeprefix("--").partition("=")[::2] for argument in arguments)
+
+
+def _download(store: BackupStore, path: str, container: str) -> Keys:
+    keys = store.latest if path == LATEST_PATH else store.keys
+    if not store.available or keys is None:
+        raise _FailedError(container, "NotFound" if store.available else "StoreUnavailable", "the store has no backup")
+    return keys
+
+
+def _found(store: BackupStore, path: str) -> Json:
+    latest = path == LATEST_PATH
+    manifest = {
+        "createdAt": _TIME,
+        "snapshot": {"sizeBytes": _SIZE, "revision": 1 + len(_download(store, path, FIND))},
+        "data": {"file": "snapshot-1.db.zst"},
+        "etcd": {"version": "3.6.16", "clusterID": store.latest_of if latest else ""},
+    }
+    return {"path": path if latest else PATH, "state": "Verified", "manifest": manifest}
+
+
+def _log_on(etcd: Etcd, claim: str, container: str) -> DataDirectory:
+    data = readable(etcd, claim)
+    if data is None:
+        raise _FailedError(container, "Damaged" if claim in etcd.stored else "NotFound", "the volume has no usable log")
+    return data
+
+
+def _inspected(data: DataDirectory) -> Json:
+    """Return the report about a volume. Its database lacks the last write, which only the log has."""
+    term, index = data.log.up_to_date
+    sizes = {"databaseBytes": _SIZE, "dataBytes": _SIZE}
+    position = {"term": term, "index": index, "revision": max(1, data.log.revision - 1)}
+    return {"clusterID": hex_id(data.cluster_id), **position, **sizes, "modifiedAt": _TIME}
+
+
+def _replayed(data: DataDirectory, flags: dict[str, str]) -> Keys:
+    """Return the keys after the whole log is committed, if it is the log that was inspected."""
+    at_least = tuple(map(int, flags["at-least"].split("/")))
+    if hex_id(data.cluster_id) != flags["cluster-id"] or data.log.up_to_date < at_least:
+        raise _FailedError(COPY, "Refused", "the volume has another log")
+    return tuple((put.key, put.value) for put in data.log.puts)
+
+
+def _mark(etcd: Etcd, claim: str) -> None:
+    """Remove the start links, and change the owner."""
+    if initialised(files := etcd.volumes.get(claim, {})):
+        kept = {path: target for path, target in files.items() if not path.name.startswith("start-")}
+        etcd.volumes[claim] = {**kept, PurePosixPath(DATA_DIR, "member/owner"): PurePosixPath("a replaced cluster")}
+
+
+def _restore(flags: dict[str, str], etcd: Etcd, keys: Keys, claim: str) -> None:
+    """Do what etcdutl and etcd_operator/startcheck/publish.py do on an empty volume."""
     urls, token = {flags["initial-advertise-peer-urls"]}, flags["initial-cluster-token"]
     members, log = initial_members(urls, token), initial_log(urls, token)
     for key, value in keys:

@@ -13,6 +13,7 @@ from etcd_operator.resources.kinds import Kind
 from tests.simulation import events, outcomes, triggers
 from tests.simulation.invariants import require
 from tests.simulation.restore_pods import PATH, BackupStore
+from tests.simulation.restore_requests import create_store
 from tests.simulation.scenario import NAME, NAMESPACE, Event, Scenario, spec
 from tests.spec import restore_settings
 
@@ -32,8 +33,7 @@ def _with(store: BackupStore) -> Callable[[World], None]:
 
     def before(world: World) -> None:
         world.nodes.store = store
-        body = {"metadata": {"name": "prod"}, "spec": {"s3": {"bucket": "backups"}}}
-        world.server.create(Kind.STORE, NAMESPACE, body)
+        create_store(world)
 
     return before
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.observe.parse import SELECTED_NODE
 from etcd_operator.resources.kinds import Kind
 from tests.simulation import pod_status
-from tests.simulation.controllers import bind_claim, claim_of
+from tests.simulation.controllers import bind_claim, claims_of
 from tests.simulation.pod_status import report
 
 if TYPE_CHECKING:
@@ -17,10 +17,6 @@ if TYPE_CHECKING:
 
 ROOM = 10
 """How many Pods fit on a node by default."""
-
-
-_NO_CLAIM: Json = {"metadata": {}, "status": {"phase": "Bound"}}
-"""Stands for the claim of a Pod that mounts none."""
 
 
 def node(name: str, *, zone: str, room: int = ROOM) -> Json:
@@ -33,34 +29,35 @@ def node(name: str, *, zone: str, room: int = ROOM) -> Json:
 
 
 def schedule(server: ApiServer, etcd: Etcd, pod: Json) -> None:
-    """Bind the Pod to a node: that of its volume, if it has one. If it fits on none, its status says why."""
+    """Bind the Pod to a node: that of its volumes, if it has any. If it fits on none, its status says why."""
     metadata = pod["metadata"]
-    name = claim_of(pod)
-    claim = server.find(Kind.CLAIM, metadata["namespace"], name) if name else _NO_CLAIM
-    if claim is None or "deletionTimestamp" in claim["metadata"]:
-        state = "not found" if claim is None else "is being deleted"
-        report(server, pod, pod_status.unschedulable(f'persistentvolumeclaim "{claim_of(pod)}" {state}'))
-        return
-    if claim["status"]["phase"] == "Lost":
-        words = f'persistentvolumeclaim "{claim_of(pod)}" bound to non-existent volume'
-        report(server, pod, pod_status.unschedulable(words))
-        return
-    found = _place(server, pod, claim)
+    claims = {name: server.find(Kind.CLAIM, metadata["namespace"], name) for name in claims_of(pod)}
+    unusable = (f'persistentvolumeclaim "{name}" {why}' for name, claim in claims.items() if (why := _unusable(claim)))
+    found = next(unusable, None) or _place(server, pod, list(claims.values()))
     if isinstance(found, str):
         report(server, pod, pod_status.unschedulable(found))
         return
     name = found["metadata"]["name"]
-    if claim is not _NO_CLAIM and not bind_claim(server, etcd, claim, node=name):
+    if not all(bind_claim(server, etcd, claim, node=name) for claim in claims.values()):
         return
     bound = server.patch(Kind.POD, metadata["namespace"], metadata["name"], {"spec": {"nodeName": name}})
     report(server, bound, {"phase": "Pending", "conditions": [pod_status.condition("PodScheduled", holds=True)]})
 
 
-def _place(server: ApiServer, pod: Json, claim: Json) -> Json | str:
+def _unusable(claim: Json | None) -> str:
+    """Return why no Pod can use the claim; empty if one can."""
+    if claim is None:
+        return "not found"
+    if "deletionTimestamp" in claim["metadata"]:
+        return "is being deleted"
+    return "bound to non-existent volume" if claim["status"]["phase"] == "Lost" else ""
+
+
+def _place(server: ApiServer, pod: Json, claims: list[Json]) -> Json | str:
     """Return the node that the Pod prefers, then the one with the fewest Pods. If it can't run on any, return why."""
-    volume_node = claim["metadata"].get("annotations", {}).get(SELECTED_NODE)
+    volume_nodes = {claim["metadata"].get("annotations", {}).get(SELECTED_NODE) for claim in claims}
     nodes = server.list(Kind.NODE)
-    here = [found for found in nodes if volume_node in (None, found["metadata"]["name"])]
+    here = [found for found in nodes if volume_nodes <= {None, found["metadata"]["name"]}]
     able = [found for found in here if _ready(found) and not found["spec"].get("unschedulable")]
     free = [found for found in able if _used(server, found) < found["status"]["allocatable"]["pods"]]
     if free:

@@ -10,7 +10,10 @@ from etcd_operator.act import membership as act_membership
 from etcd_operator.observe import kubernetes as observe_kubernetes
 from etcd_operator.plan import planner, state
 from etcd_operator.plan.facts import credentials, joining, loss, placement, restarts, volumes
+from etcd_operator.plan.facts import in_place as in_place_facts
 from etcd_operator.plan.facts import restore as backup_facts
+from etcd_operator.plan.in_place import phases
+from etcd_operator.plan.in_place import volumes as source_volumes
 from etcd_operator.plan.rules import (
     cleanup,
     desired_members,
@@ -513,6 +516,30 @@ FAULTS = (
         "return recent and is_current(state, found)",
         scenario_titled("a store that can't be reached never counts as empty"),
         "I9: acknowledged writes are lost",
+    ),
+    Fault(
+        "a restore in place doesn't wait for a majority that is cut off",
+        phases,
+        "if plan := fence(self.state, request):",
+        "if plan := None:",
+        scenario_titled("a restore in place waits while two nodes are cut off"),
+        "I5: 2 clusters have a leader",
+    ),
+    Fault(
+        "the worst log is restored",
+        source_volumes,
+        "name, log = max(",
+        "name, log = min(",
+        scenario_titled("restored from the volumes of two survivors, of which member 3 lags behind"),
+        "I9: acknowledged writes are lost",
+    ),
+    Fault(
+        "an EtcdRestore replaces a cluster with another ID",
+        in_place_facts,
+        "spec.cluster_id == record.cluster_id and ",
+        "",
+        scenario_titled("an EtcdRestore has the wrong ID"),
+        "R5",
     ),
 )
 

@@ -25,6 +25,7 @@ MAIN = (
     "downgrade from 3.7 to 3.6",
     "volumes grow",
     "restored with 3 members",
+    "restored from volumes after 2 of 3 members are lost by claim",
 )
 """The scenarios that are disturbed at every step even with `--disturb=main`."""
 

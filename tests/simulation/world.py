@@ -14,9 +14,11 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator.controllers.cluster import ClusterReconciler
+from etcd_operator.controllers.restore.reconciler import RestoreReconciler
 from etcd_operator.etcd.client import Endpoint, Tls
 from etcd_operator.etcd.errors import EtcdError
 from etcd_operator.kube.errors import KubeError, NotFound
+from etcd_operator.observe.in_place import is_wanted
 from etcd_operator.record import read_record
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.pod import OperatorImage
@@ -25,13 +27,14 @@ from etcd_operator.runtime.backoff import LAST_RETRY
 from etcd_operator.runtime.calls import Calls
 from etcd_operator.runtime.events import Recorder
 from etcd_operator.runtime.metrics import Metrics
-from tests.simulation import invariants
+from tests.simulation import invariants, restore_invariants
 from tests.simulation.changes import Change
-from tests.simulation.controllers import collect_garbage, expand_volumes, release_claims
+from tests.simulation.controllers import collect_garbage, expand_volumes, release_claims, take_backups
 from tests.simulation.etcd import Etcd
 from tests.simulation.etcd_client import SimEtcdClient
 from tests.simulation.kube_client import SimKube
 from tests.simulation.kubernetes import NEVER_REMOVED, ApiServer, secret_data
+from tests.simulation.lineage import Lineage, followed, recreated
 from tests.simulation.nodes import Nodes
 from tests.simulation.scenario import NAME, NAMESPACE
 from tests.simulation.storage import STANDARD, storage_class
@@ -49,7 +52,7 @@ TICK = timedelta(seconds=1)
 START = datetime(2026, 11, 22, 12, tzinfo=UTC)
 LONGEST_PAUSE = timedelta(seconds=20)
 WRITES_PER_PHASE = 2
-"""How many keys the application writes before, between and after the events of a scenario."""
+"""How many keys the application writes before, between and after the events of a scenario, and after each restore."""
 
 NOTICED_WITHIN = timedelta(seconds=LAST_RETRY) + 2 * LONGEST_PAUSE
 """How long it takes the operator to notice that a policy is gone: it retries to save the status with backoff."""
@@ -96,7 +99,8 @@ class World:
     `phase` is how many events of the scenario have happened. Nothing has changed for `unchanged_ticks` ticks, and
     `changed` is when something last did. `observed` are the objects before the operator's last reconcile, and `calls`
     its writes and changes. It saw an earlier state of the kinds in `stale_kinds`, can't reach the members in
-    `unreachable`, and reconciles again after `requeue_after` seconds. `statuses` has the first status with each record.
+    `unreachable`, and reconciles again after `requeue_after` seconds. `statuses` has the first status with each record,
+    and `snapshots` has all objects at each moment of a restore in place.
     """
 
     scenario: Scenario
@@ -108,6 +112,7 @@ class World:
     operator: ClusterReconciler | None = None
     operator_down: bool = False
     history: History = History()
+    lineage: Lineage = field(default_factory=Lineage)
     phase: int = 0
     ticks: int = 0
     unchanged_ticks: int = 0
@@ -117,6 +122,7 @@ class World:
     unreachable: frozenset[str] = frozenset()
     requeue_after: float = 0.0
     statuses: tuple[Json, ...] = field(default=(), repr=False)
+    snapshots: tuple[ApiServer, ...] = field(default=(), repr=False)
     log_lines: tuple[str, ...] = field(default=(), repr=False)
     _entropy_count: int = 0
     _violated: invariants.Violated | None = None
@@ -180,6 +186,7 @@ class World:
 
     def create_cluster(self) -> None:
         """Create the EtcdCluster, as a user does. The history of an earlier one with its name is forgotten."""
+        self.lineage = recreated(self)
         self.history = History(restored=self.nodes.store.keys or ())
         body = {"metadata": {"name": NAME}, "spec": self.scenario.spec}
         self.server.create(Kind.CLUSTER, NAMESPACE, body)
@@ -193,7 +200,7 @@ class World:
         before = self._changes()
         self.ticks += 1
         self._trigger_next_event()
-        self.calls = ()
+        self.calls, self.lineage = (), followed(self)
         if not self.operator_down:
             self._reconcile(fate or Disturbance())
         self._remember_status()
@@ -214,6 +221,7 @@ class World:
         """Deliver a late call of the previously active replica. The answer is ignored."""
         self.tell(f"late: {call}")
         invariants.check_call(self, call, late=True)
+        restore_invariants.check_call(self, call, late=True)
         self.history = invariants.after_call(self, call)
         try:
             if isinstance(call, Change):
@@ -278,6 +286,8 @@ class World:
             entropy=entropy,
             _backoff=deepcopy(self.operator._backoff),  # noqa: SLF001 - a copy of the world has its own
             _status=deepcopy(self.operator._status),  # noqa: SLF001
+            _backups=replace(self.operator._backups),  # noqa: SLF001
+            _nodes=replace(self.operator._nodes),  # noqa: SLF001
             _steps=Calls(),
             _events=Calls(),
             memory=deepcopy(self.operator.memory),
@@ -298,14 +308,37 @@ class World:
             invariants.require(
                 self, 0 <= self.requeue_after <= 60, f"L4: the next reconcile is in {self.requeue_after} s"
             )
+        self.lineage = followed(self)
+        self._report_restores(kube, recorder)
         if self._violated is not None:
             raise self._violated
         self.calls = tuple(wire.sent)
+
+    def _report_restores(self, kube: SimKube, recorder: Recorder) -> None:
+        """Write the status of each EtcdRestore that hasn't ended."""
+        for body in filter(is_wanted, self.server.list(Kind.RESTORE)):
+            reconciler = RestoreReconciler(
+                kube=kube,
+                recorder=recorder,
+                metrics=_METRICS,
+                namespace=NAMESPACE,
+                name=body["metadata"]["name"],
+                clock=lambda: self.server.now,
+                timer=lambda: 0.0,
+            )
+            try:
+                self.run.run_until_complete(reconciler.reconcile())
+            except Crashed:
+                self.restart_operator()
+            except KubeError as error:
+                self.tell(f"reconcile failed: {error.message}")
 
     def _remember_status(self) -> None:
         last, status = self.statuses[-1] if self.statuses else {}, self.status
         if any(last.get(part) != status.get(part) for part in ("membership", "restore", "clusterID")):
             self.statuses = (*self.statuses, status)
+        if self.lineage.running and not self.lineage.completed:
+            self.snapshots = (*self.snapshots, self.observed)
 
     def _next_entropy(self) -> bytes:
         self._entropy_count += 1
@@ -315,6 +348,7 @@ class World:
         self.tell(str(call))
         try:
             invariants.check_call(self, call, late=False)
+            restore_invariants.check_call(self, call, late=False)
         except invariants.Violated as violated:
             self._violated = violated  # the operator may report another error of the same reconcile
             raise
@@ -328,12 +362,14 @@ class World:
         expand_volumes(self.server, self.etcd, mounted=self.nodes.mounted(), stuck=self.nodes.stuck)
         self.nodes.step()
         self.etcd.settle()
+        take_backups(self.server, self.etcd)
         self._write_next_key()
+        restore_invariants.check_always(self)
         self.history = invariants.check_always(self)
 
     def _write_next_key(self) -> None:
         """Write as the application does: with the connection Secret, through the Service that it names."""
-        if len(self.history.acknowledged) >= WRITES_PER_PHASE * (self.phase + 1):
+        if len(self.history.acknowledged) >= WRITES_PER_PHASE * (self.phase + 1 + len(self.lineage.completed)):
             return
         written = f"{len(self.history.acknowledged)}".encode()
         if self.write(b"key" + written, written):

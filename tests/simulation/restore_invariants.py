@@ -1,0 +1,146 @@
+"""Rules that must hold during and after a restore in place (docs/adr/0015-restore-in-place.md).
+
+| rule | what must be true |
+| --- | --- |
+| R1 | the Service never selects the members of two clusters |
+| R2 | no client reaches a cluster while another one can acknowledge its writes, unless `stoppedNodes` was false |
+| R3 | a restore deletes no bound claim, and mounts no volume with clients' data for writing, except to mark it |
+| R4 | the client Service, the CAs and the client Secret aren't rewritten |
+| R5 | a restore begins only for an EtcdRestore with the current ID, and stops no member while that is paused |
+| R6 | an EtcdRestore is Complete or Rejected only if that is true |
+| R7 | Available and BackupHealthy are true only if that is so for the cluster in charge |
+| R8 | after Kubernetes was put back to an earlier moment, no claim with the newest write is deleted |
+
+I9 in invariants.py shows that a cancellation, an undo and a restore from volumes lose no write (lineage.py).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.restore import InPlacePhase
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.record import read_record
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import SERVING
+from etcd_operator.resources.volume_pod import MARK
+from tests.simulation.actual_state import actual_state
+from tests.simulation.invariants import require, succeeds
+from tests.simulation.kube_client import Call, Verb
+from tests.simulation.kubernetes import merged
+from tests.simulation.lineage import writes_in
+from tests.simulation.restore_pods import restores
+from tests.simulation.scenario import NAME, NAMESPACE
+
+if TYPE_CHECKING:
+    from etcd_operator.kube.port import Json
+    from tests.simulation.changes import Change
+    from tests.simulation.raft import DataDirectory
+    from tests.simulation.world import World
+
+_OF_APPLICATIONS = {
+    (Kind.SERVICE, NAME),
+    *((Kind.SECRET, f"{NAME}-{end}") for end in ("client", "client-ca", "peer-ca")),
+}
+
+
+def check_call(world: World, call: Call | Change, *, late: bool) -> None:
+    """Check a call of the operator just before it is carried out; `late` if it was planned long ago."""
+    if not world.lineage.asked or not isinstance(call, Call) or not succeeds(world, call):
+        return
+    if world.lineage.rewound:
+        _keeps_the_newest_write(world, call)
+        return
+    rewrites = call.verb is not Verb.CREATE and (call.kind, call.name) in _OF_APPLICATIONS
+    require(world, not rewrites, f"R4: rewrites what applications depend on: {call}")
+    match call.verb, call.kind:
+        case Verb.DELETE, Kind.CLAIM:
+            _keeps_volumes(world, call)
+        case Verb.CREATE, Kind.POD if restores(call.body) and not late:  # a late one finds data, and leaves it
+            _changes_no_source(world, call)
+        case Verb.PATCH, Kind.CLUSTER:
+            status = merged(world.status, call.body["status"])
+            _was_asked(world, status)
+            if not (late or world.stale_kinds):
+                _reports_the_truth(world, status)
+        case Verb.PATCH, Kind.RESTORE:
+            _ends_truthfully(world, call)
+        case _:
+            pass
+
+
+def check_always(world: World) -> None:
+    """Check what must be true at every moment."""
+    if not world.lineage.asked or world.lineage.rewound:
+        return
+    selected = (pod["metadata"] for pod in world.server.list(Kind.POD) if SERVING in pod["metadata"]["labels"])
+    reached = {data.cluster_id for about in selected if (data := _data(world, about["name"])) is not None}
+    require(world, len(reached) <= 1, f"R1: the Service selects {len(reached)} clusters")
+    had_clients = {leader.data.cluster_id for leader in world.etcd.leaders if leader.member in world.history.served}
+    alone = not reached or had_clients <= reached or world.lineage.misled
+    require(world, alone, "R2: clients reach a cluster while another one can acknowledge writes")
+
+
+def _data(world: World, claim: str) -> DataDirectory | None:
+    found = world.server.find(Kind.CLAIM, NAMESPACE, claim)
+    return None if found is None else world.etcd.stored.get(found["metadata"]["uid"])
+
+
+def _keeps_the_newest_write(world: World, call: Call) -> None:
+    data = _data(world, call.name) if (call.verb, call.kind) == (Verb.DELETE, Kind.CLAIM) else None
+    newest = data is not None and world.lineage.newest_write in writes_in(data)
+    require(world, not newest, f"R8: deletes a claim with the newest write: {call}")
+
+
+def _keeps_volumes(world: World, call: Call) -> None:
+    """Check that a bound claim is only deleted for a cluster that is managed as usual."""
+    bound = world.server.get(Kind.CLAIM, NAMESPACE, call.name)["status"]["phase"] == "Bound"
+    data, lineage = _data(world, call.name), world.lineage
+    earlier = data is not None and hex_id(data.cluster_id) in lineage.earlier
+    kept = world.record.is_fenced or call.name in lineage.attempts or earlier
+    require(world, not (bound and kept), f"R3: a restore deletes a bound claim: {call}")
+
+
+def _changes_no_source(world: World, call: Call) -> None:
+    spec, lineage = call.body["spec"], world.lineage
+    marks = spec["containers"][0]["name"] == MARK
+    for claim in filter(None, (volume.get("persistentVolumeClaim") for volume in spec["volumes"])):
+        data = None if claim.get("readOnly") else _data(world, claim["claimName"])
+        cluster_id = None if data is None else hex_id(data.cluster_id)
+        replaced = cluster_id in lineage.earlier
+        allowed = replaced or data is None if marks else not replaced
+        require(world, allowed, f"R3: changes the volume of {claim['claimName']}: {call}")
+
+
+def _was_asked(world: World, status: Json) -> None:
+    before, run, lineage = world.record.in_place, read_record(status).in_place, world.lineage
+    if run is None:
+        return
+    spec = lineage.asked[run.uid]
+    named = hex_id(spec.cluster_id) in ({lineage.cluster_id} if lineage.cluster_id else lineage.earlier)
+    require(world, named and run.uid not in lineage.completed, f"R5: EtcdRestore {run.name} is for another cluster")
+    stops = run.phase is InPlacePhase.STOPPING and (before is None or before.phase is InPlacePhase.PREPARING)
+    require(world, not (stops and spec.paused), f"R5: stops the members while EtcdRestore {run.name} is paused")
+
+
+def _reports_the_truth(world: World, status: Json) -> None:
+    holds = {each["type"] for each in status["conditions"] if each["status"] == "True"}
+    if "Available" in holds:
+        serves = "clusterID" in status and not read_record(status).is_fenced and actual_state(world).agreed
+        require(world, serves, "R7: Available is true, but no client can write")
+    if "BackupHealthy" in holds and world.lineage.completed:
+        saved = {body.get("status", {}).get("clusterID") for body in world.server.list(Kind.BACKUP)}
+        require(world, world.lineage.cluster_id in saved, "R7: BackupHealthy is true without a backup of this cluster")
+
+
+def _ends_truthfully(world: World, call: Call) -> None:
+    lineage, phase = world.lineage, call.body["status"].get("phase")
+    uid = call.precondition.uid
+    if phase == InPlacePhase.COMPLETE:
+        require(world, uid in lineage.completed, f"R6: {call.name} is Complete, but has replaced nothing")
+    if phase == InPlacePhase.REJECTED:
+        spec = lineage.asked[uid]
+        other = hex_id(spec.cluster_id) != lineage.cluster_id or lineage.running not in {"", uid}
+        needless = spec.uses_own_volumes and actual_state(world).agreed
+        right = uid not in lineage.completed and (other or needless)
+        require(world, right, f"R6: {call.name} is Rejected: {call.body['status'].get('message')}")
