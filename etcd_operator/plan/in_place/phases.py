@@ -207,7 +207,8 @@ class _Moment:
         plan = replace(plan, action=Action.PREPARE_RESTORE)
         if not self.old.accepts_clients:
             return self._saving(plan, progress)
-        own = self.manage(old_view(self.state, self.old, self.new))
+        # With the record of the plan, because both clusters derive new names from the same entropy.
+        own = self.manage(old_view(self.state, self.old, plan.record))
         restoring = self._saving(plan, progress, old=own.record)
         if own.action is Action.STABLE:
             return restoring
