@@ -138,7 +138,10 @@ class FoundBackup:
 
 @dataclass(frozen=True, slots=True)
 class VolumeLog:
-    """The log on a member's volume, whose last entry has `term` and `index`. `revision` is that of the database."""
+    """The log on a member's volume, whose last entry has `term` and `index`. `revision` is that of the database.
+
+    `removed` is whether the log has the removal of this very member, after which etcd doesn't start on it.
+    """
 
     cluster_id: int
     term: int
@@ -147,6 +150,7 @@ class VolumeLog:
     database_bytes: int
     data_bytes: int
     modified_at: str
+    removed: bool = False
 
     @classmethod
     def parse(cls, document: Any) -> Self:
@@ -159,6 +163,7 @@ class VolumeLog:
             database_bytes=_field(document, "databaseBytes", int),
             data_bytes=_field(document, "dataBytes", int),
             modified_at=_time(document, "modifiedAt"),
+            removed=_field(document, "removed", bool, default=False),
         )
 
 

@@ -157,12 +157,12 @@ def _manage(state: ClusterState) -> Plan:
             return replace(checked(state, [decision]), blocked=decision.blocked + against)
     against = blockers(state)
     decisions = [decision for rule in TOGETHER if (decision := rule(state)) is not None]
+    if not decisions and (copy := keep_client_ca(state)) is not None:
+        decisions = [copy]
     if decisions:
         return replace(checked(state, decisions), blocked=against)
     if against:
         return Plan(Action.BLOCKED, against[0].message, state.record, blocked=against, requeue_after=REQUEUE_STABLE)
-    return (
-        wait_for_members(state)
-        or keep_client_ca(state)
-        or Plan(Action.STABLE, "everything is as specified", state.record, requeue_after=REQUEUE_STABLE)
+    return wait_for_members(state) or Plan(
+        Action.STABLE, "everything is as specified", state.record, requeue_after=REQUEUE_STABLE
     )

@@ -139,10 +139,10 @@ def _numbers(version: str) -> list[int]:
 
 
 def _when_deleted(observed: Observation) -> WhenDeleted | None:
-    """Return what Kubernetes will do with the claims as they are now."""
+    """Return what Kubernetes will do with the claims as they are now: Delete if it would delete any of them."""
     if not observed.claims:
         return None
-    owned = all(claim.meta.owner == observed.cluster.meta.uid for claim in observed.claims.values())
+    owned = any(claim.meta.owner == observed.cluster.meta.uid for claim in observed.claims.values())
     return WhenDeleted.DELETE if owned else WhenDeleted.RETAIN
 
 

@@ -31,12 +31,17 @@ def recovery(observed: Observation, plan: Plan, memory: LastKnownState) -> Json 
         return None
     if BlockReason.NO_QUORUM in reasons and plan.record.accepts_clients:
         return _without_quorum(observed, hex_id(plan.record.cluster_id or 0), memory)
-    cluster_id = earlier_cluster_id(observed) if BlockReason.EARLIER_VOLUMES in reasons else None
-    if cluster_id is None:
+    if BlockReason.EARLIER_VOLUMES not in reasons or not (claims := sorted(earlier_claims(observed))):
         return None
-    claims = ", ".join(sorted(earlier_claims(observed)))
-    words = f"A deleted EtcdCluster has left {claims}.\n1. Restore from these volumes (status.recovery.fromVolumes).\n"
-    return {"plan": words, "fromVolumes": _from_volumes(observed, cluster_id)}
+    words, cluster_id = f"A deleted EtcdCluster has left {', '.join(claims)}.\n", earlier_cluster_id(observed)
+    if cluster_id is None:
+        way = (
+            "They have no label with the cluster ID. To restore from one, apply an EtcdRestore with volumes.claimName. "
+            'If the ID is unknown, set both IDs to "0": its status then shows the one on the volume.'
+        )
+        return {"plan": f"{words}1. {way}\n"}
+    way = "Restore from these volumes (status.recovery.fromVolumes)."
+    return {"plan": f"{words}1. {way}\n", "fromVolumes": _from_volumes(observed, cluster_id)}
 
 
 def _without_quorum(observed: Observation, cluster_id: str, memory: LastKnownState) -> Json:

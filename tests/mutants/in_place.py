@@ -24,8 +24,8 @@ PHASES = mutations(
     ("a hibernated cluster isn't restored", "if request is None or not state.spec.replicas:", "if request is None:"),
     (
         "EtcdRestores that can't be read aren't deleted",
-        'return now.held(BlockReason.API_SERVER, f"EtcdRestores can\'t be read: {restores.reason}")',
-        "return now.follow(None)",
+        'plan = now.held(BlockReason.API_SERVER, f"EtcdRestores can\'t be read: {restores.reason}")',
+        "plan = now.follow(None)",
     ),
     ("another EtcdRestore doesn't continue this one", " if each.meta.uid == run.uid)", ")"),
     (
@@ -39,6 +39,7 @@ PHASES = mutations(
         "if not self.old.accepts_clients and (lost",
     ),
     ("members stop first only when the backup is found", " and (spec.source.volumes or self.new.voters)", ""),
+    ("whenDeleted applies to both clusters", "steps=(*plan.steps, *missing)", "steps=plan.steps"),
     ("a paused restore stops nothing", "        if spec.paused:\n", "        if False:\n"),
     (
         "no member stops beside an unreachable majority",
@@ -53,7 +54,7 @@ PHASES = mutations(
     ),
     (
         "an old Pod that comes late is stopped",
-        "if plan := stop_pods(self.state, self.old.named, Action.STOP_CLUSTER, force=True):",
+        "if plan := stop_unused(self.state, self.old.named, Action.STOP_CLUSTER):",
         "if plan := None:",
     ),
     ("the new cluster deletes no bound claim", "keeping_claims(self.manage(view), view, request)", "self.manage(view)"),
@@ -64,10 +65,10 @@ PHASES = mutations(
     ),
     (
         "a cancellation stops the new members",
-        "plan = stop_pods(state, self.new.named, Action.CANCEL_RESTORE, force=True)",
+        "plan = stop_unused(self.state, self.new.named, Action.CANCEL_RESTORE)",
         "plan = None",
     ),
-    ("a cancellation waits for Pods that read a volume", "if plan is None and (pods :=", "if False and (pods :="),
+    ("a cancellation waits for Pods that read a volume", " or self._leftovers()", ""),
     (
         "a recreated cluster doesn't start empty during a restore",
         "        if not self.old.accepts_clients:\n",
@@ -88,6 +89,7 @@ FENCE = mutations(
         "state.observed, state.record.voters",
     ),
     ("the smaller quorum counts during a removal", " - (record.removing is not None)", ""),
+    ("silent members may run if nodes are unknown", " | _silent_members(state)", ""),
     ("members of a deleted cluster may still run", " | _earlier_members(state, request)", ""),
     ("Pods of a deleted cluster are waited for", "if state.record.accepts_clients or not names:", "if True:"),
 )
@@ -100,6 +102,7 @@ VOLUMES = mutations(
     ("the longer log wins", "(each[1].term, each[1].index, each[0])", "(each[1].term, each[0])"),
     ("a volume that can't be read isn't empty", "if pod.error_reason in _NO_LOG:", "if pod.error_reason:"),
     ("the log of another cluster isn't used", "if log.cluster_id == source.cluster_id", "if log"),
+    ("the log of a removed member isn't used", "if log.removed:", "if False:"),
     ("an earlier inspection doesn't count", " and is_built_from(pod, body)", ""),
     (
         "a volume on a lost node needs the user's word",

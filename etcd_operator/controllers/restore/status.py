@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import BlockReason, ConditionType
@@ -14,12 +15,13 @@ from etcd_operator.plan.in_place.phases import restore_action
 from etcd_operator.record import RestorePhase
 
 if TYPE_CHECKING:
-    from datetime import datetime
-
     from etcd_operator.api.cluster import Json
     from etcd_operator.api.restore import RestoreSpec
     from etcd_operator.observation import Cluster, Meta
     from etcd_operator.record import InPlace, MembershipRecord, Restore
+
+STATUS_CURRENT_AFTER = timedelta(seconds=10)
+"""How long a running operator needs at most to update the status of a cluster."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,9 +117,20 @@ def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
         )
         return _only(Phase.REJECTED, words)
     if spec.uses_own_volumes and _has_quorum(cluster):
+        if not _has_waited(observed):
+            return _only(Phase.PENDING, f"the status of {name} says that a quorum serves: checking that")
         words = f"a quorum of {name} serves with all data of its volumes, and the operator replaces lost members"
         return _only(Phase.REJECTED, f"{words}: nothing needs to be restored")
     return _only(Phase.PENDING, _awaited(cluster))
+
+
+def _has_waited(observed: RestoreObservation) -> bool:
+    """Return whether the cluster's status is newer than the first one of the EtcdRestore.
+
+    The operator may have been lost together with the quorum, and have just started again.
+    """
+    times = (datetime.fromisoformat(each["lastTransitionTime"]) for each in observed.status.get("conditions", ()))
+    return abs(observed.at - min(times, default=observed.at)) >= STATUS_CURRENT_AFTER
 
 
 def _has_quorum(cluster: Cluster) -> bool:

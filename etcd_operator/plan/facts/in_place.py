@@ -23,9 +23,9 @@ def may_start(state: ClusterState, spec: RestoreSpec) -> bool:
     source = spec.source.volumes
     if record.bootstrapped or source is None or not spec.uses_own_volumes:
         return False
-    return source.claim_name in earlier_claims(state.observed) or earlier_cluster_id(state.observed) == hex_id(
-        spec.cluster_id
-    )
+    newest = earlier_cluster_id(state.observed)
+    # Claims of the first release have no ID.
+    return source.claim_name in earlier_claims(state.observed) if newest is None else newest == hex_id(spec.cluster_id)
 
 
 def is_needless(state: ClusterState, spec: RestoreSpec) -> bool:

@@ -265,9 +265,14 @@ def _snapshot_problem(
         )
         return BlockReason.BACKUP_REJECTED, words
     if snapshot.authentication and state.spec.tls.client is not ClientTLS.MUTUAL:
+        way = (
+            "delete the EtcdRestore, and restore into another EtcdCluster"
+            if settings.in_place
+            else "delete this EtcdCluster, and create it"
+        )
         words = (
             f"authentication is enabled in {recorded.path}, and the operator only has a user if tls.client is Mutual: "
-            "delete this EtcdCluster, and create it with tls.client: Mutual"
+            f"{way} with tls.client: Mutual"
         )
         return BlockReason.BACKUP_REJECTED, words
     if problem := _version_problem(state, snapshot.storage_version):

@@ -35,7 +35,7 @@ def fence(state: ClusterState, request: RestoreRequest) -> Plan | None:
     unconfirmed = [node for node in _may_run(state).values() if not is_off(state, node, stopped)]
     # Members on ready nodes count until their kubelets have removed them: those nodes may be about to be lost.
     harmless = len(unconfirmed) < _quorum(state)
-    return stop_pods(state, state.record.named, Action.STOP_CLUSTER, force=harmless, stopped=stopped) or _earlier_pods(
+    return _stop_pods(state, state.record.named, Action.STOP_CLUSTER, force=harmless, stopped=stopped) or _earlier_pods(
         state
     )
 
@@ -51,7 +51,8 @@ def fence_blocker(state: ClusterState, request: RestoreRequest) -> Blocker | Non
         return Blocker(_ACTION, BlockReason.DATA_LOST, words)
     stopped = request.spec.stopped_nodes
     places = _may_run(state) | _earlier_members(state, request)
-    away = {name: node for name, node in places.items() if is_away(state, node) and not is_off(state, node, stopped)}
+    lost = {name: node for name, node in places.items() if is_away(state, node)} | _silent_members(state)
+    away = {name: node for name, node in lost.items() if not is_off(state, node, stopped)}
     if len(away) < _quorum(state):
         return None
     nodes = {node for node in away.values() if node}
@@ -68,8 +69,14 @@ def stopped_nodes_command(state: ClusterState, request: RestoreRequest, nodes: s
     return f"kubectl -n {state.identity.namespace} patch etcdrestore {request.meta.name} --type=merge -p '{patch}'"
 
 
-def stop_pods(
-    state: ClusterState, members: Container[str], action: Action, *, force: bool, stopped: tuple[str, ...] = ()
+def stop_unused(state: ClusterState, members: Container[str], action: Action) -> Plan | None:
+    """Delete Pods that no client has reached; None if there are none. Only ready nodes are awaited."""
+    nodes = tuple(pod.node for pod in state.observed.pods.values() if pod.node is not None)
+    return _stop_pods(state, members, action, force=True, stopped=nodes)
+
+
+def _stop_pods(
+    state: ClusterState, members: Container[str], action: Action, *, force: bool, stopped: tuple[str, ...]
 ) -> Plan | None:
     """Delete the Pods of `members`; None if there are none. With `force`, don't wait for nodes that aren't ready."""
     pods = [pod for name, pod in sorted(state.observed.pods.items()) if name in members]
@@ -101,6 +108,25 @@ def _may_run(state: ClusterState) -> dict[str, str | None]:
     observed, members = state.observed, state.record.all_members
     with_pod = {name: pod.node or observed.cluster.last_nodes.get(name) for name, pod in observed.pods.items()}
     return {name: node for name, node in (dict(abandoned(state)) | with_pod).items() if name in members}
+
+
+def _silent_members(state: ClusterState) -> dict[str, str | None]:
+    """If nodes can't be read, return the members that may be on a lost one, until the operator stops them itself.
+
+    Their Pods may have been deleted by force, and recreated without a node.
+    """
+    observed = state.observed
+    if not isinstance(observed.nodes, Unknown) or state.record.is_fenced:
+        return {}
+
+    def is_accounted_for(name: str) -> bool:
+        pod, view = observed.pods.get(name), observed.etcd.views.get(name)
+        has_stopped = pod is not None and pod.node is not None and not pod.running and pod.problem is not None
+        answers = view is not None and not isinstance(view.status, Unknown)
+        return answers or has_stopped or name not in observed.claims
+
+    nodes = {name: observed.cluster.last_nodes.get(name) for name in state.record.all_members}
+    return {name: node for name, node in nodes.items() if node is not None and not is_accounted_for(name)}
 
 
 def _earlier_members(state: ClusterState, request: RestoreRequest) -> dict[str, str | None]:

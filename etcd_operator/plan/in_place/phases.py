@@ -21,11 +21,12 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.check import checked
 from etcd_operator.plan.facts.credentials import unusable_cas
 from etcd_operator.plan.facts.in_place import is_needless, last_revision, may_start
-from etcd_operator.plan.in_place.fence import abandoned, fence, fence_blocker, stop_pods
+from etcd_operator.plan.in_place.fence import abandoned, fence, fence_blocker, stop_unused
 from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, prepare
 from etcd_operator.plan.in_place.views import earlier_uids, new_view, old_view
 from etcd_operator.plan.model import Blocker, Delete, Plan, save
 from etcd_operator.plan.restore_pods import deletion
+from etcd_operator.plan.rules.objects import set_claim_owner
 from etcd_operator.record import InPlace, MembershipRecord, PendingCleanup, Replaced
 from etcd_operator.resources.kinds import Kind
 
@@ -57,10 +58,15 @@ def restore_in_place(state: ClusterState, manage: Manage) -> Plan | None:
     old, new = (run.other, own) if run.phase is Phase.STARTING else (own, run.other)
     now = _Moment(state, run, old, new, manage)
     if run.phase is Phase.CANCELLING:
-        return now.cancelling()
-    if isinstance(restores, Unknown):
-        return now.held(BlockReason.API_SERVER, f"EtcdRestores can't be read: {restores.reason}")
-    return now.follow(next((each for each in restores if each.meta.uid == run.uid), None))
+        plan = now.cancelling()
+    elif isinstance(restores, Unknown):
+        plan = now.held(BlockReason.API_SERVER, f"EtcdRestores can't be read: {restores.reason}")
+    else:
+        plan = now.follow(next((each for each in restores if each.meta.uid == run.uid), None))
+    # A user who gives up a restore may set `whenDeleted: Retain`, and then delete the EtcdCluster.
+    owners = set_claim_owner(state)
+    missing = () if owners is None else tuple(step for step in owners.steps if step not in plan.steps)
+    return replace(plan, steps=(*plan.steps, *missing))
 
 
 def _begin(state: ClusterState, restores: tuple[RestoreRequest, ...]) -> Plan | None:
@@ -105,7 +111,7 @@ class _Moment:
 
     def cancelling(self) -> Plan:
         """Delete what the restore has started, and then forget it."""
-        plan = stop_pods(self.state, self.new.named, Action.CANCEL_RESTORE, force=True) or self._leftovers()
+        plan = stop_unused(self.state, self.new.named, Action.CANCEL_RESTORE) or self._leftovers()
         if plan is None:
             return self._forget(f"EtcdRestore {self.run.name} is cancelled")
         return self._saving(replace(plan, record=self.new), "cancelling")
@@ -159,7 +165,7 @@ class _Moment:
 
     def _starting(self, request: RestoreRequest) -> Plan:
         # A request of the previous leader may have created a Pod after the fence.
-        if plan := stop_pods(self.state, self.old.named, Action.STOP_CLUSTER, force=True):
+        if plan := stop_unused(self.state, self.old.named, Action.STOP_CLUSTER):
             return self._saving(replace(plan, record=self.new), "stopping members")
         view = self._new_view(request)
         plan = keeping_claims(self.manage(view), view, request)

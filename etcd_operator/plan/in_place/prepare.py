@@ -107,7 +107,10 @@ def _with_remedy(old: ClusterState, request: RestoreRequest, blocker: Blocker) -
         return blocker
     words = blocker.message.rstrip(".")
     if request.spec.source.volumes is not None:
-        words += "; the source volume and the new one must be mounted on the same node"
+        words += (
+            "; the source volume and the new one must be mounted on the same node: if the source is lost, delete the "
+            "EtcdRestore and apply it again"
+        )
     if old.observed.pods:
         words += "; if there is no room beside the running members, set stopFirst: true"
     return replace(blocker, message=words)

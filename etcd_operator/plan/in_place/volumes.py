@@ -108,12 +108,18 @@ def _why_useless(
         return ""
     if pod.error_reason in _NO_LOG:
         return pod.error or pod.error_reason
-    if (log := pod.reports.log) is not None:
-        return "" if log.cluster_id == source.cluster_id else f"it has the data of cluster {hex_id(log.cluster_id)}"
+    if pod.reports.log is not None:
+        return _why_unusable(pod.reports.log, source)
     # The Pod is tried first, because another node may be able to mount the volume.
     node = pod.node or _node(state, claim)
     is_stuck = pod.ended is None and (pod.problem is not None or pod.node is not None)
     return f"node {node} is switched off" if is_stuck and is_off(state, node, request.spec.stopped_nodes) else ""
+
+
+def _why_unusable(log: VolumeLog, source: VolumeSource) -> str:
+    if log.removed:
+        return "its member was removed from the cluster"
+    return "" if log.cluster_id == source.cluster_id else f"it has the data of cluster {hex_id(log.cluster_id)}"
 
 
 def _blocker(state: ClusterState, request: RestoreRequest, claim: Claim, pod: RestorePod) -> Blocker | None:

@@ -51,8 +51,8 @@ def _earlier_volumes(state: ClusterState) -> Blocker | None:
     since = min(each.data_since for each in kept if each.data_since is not None)
     message = (
         f"an earlier cluster with this name has left data in {', '.join(sorted(each.name for each in kept))} (created "
-        f"{since:%Y-%m-%d %H:%M} UTC), which may be newer than any backup. To continue with it, apply the "
-        "EtcdRestore in status.recovery.fromVolumes. To keep it and start without it, set "
+        f"{since:%Y-%m-%d %H:%M} UTC), which may be newer than any backup. To continue with it, see "
+        "status.recovery. To keep it and start without it, set "
         f"bootstrap.replaces to [{', '.join(uids)}]. To delete it permanently: "
         f"kubectl delete pvc -l '{CLUSTER_UID} in ({','.join(uids)})'"
     )

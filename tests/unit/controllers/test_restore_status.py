@@ -1,6 +1,7 @@
 """What an EtcdRestore reports about its cluster."""
 
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 
@@ -51,7 +52,7 @@ def report(observed, request=None, status=None, others=()):
     ("observed", "phase", "words"),
     [
         (asked(SERVING, clusterID="abc"), "Rejected", f"has the ID {ID}"),
-        (asked(SERVING, VOLUMES), "Rejected", "a quorum of orders serves"),
+        (asked(SERVING, VOLUMES), "Pending", "a quorum serves: checking"),
         (asked(with_spec(SERVING, paused=True)), "Pending", "is paused"),
         (asked(stopped(with_spec(SERVING, replicas=0))), "Pending", "is hibernated"),
         (asked(an_observation(Stage.EMPTY)), "Pending", "no cluster ID yet"),
@@ -101,3 +102,11 @@ def test_a_complete_restore_from_volumes_says_what_is_lost(majority, source, las
     observed = with_record(SERVING, restore=restore, replaced=(Replaced(7, "uid-of-undo", "3.6.16", last),))
     status = report(asked(observed, {"volumes": {"clusterID": source}}, clusterID="7"))
     assert (condition(status, "Complete")[0], status["clusterID"], status["lost"]) == ("True", ID, lost)
+
+
+def test_a_quorum_rejects_a_restore_from_volumes_once_the_status_cannot_be_old():
+    observed = asked(SERVING, VOLUMES)
+    pending = report(observed)
+    assert report(observed, status=pending)["phase"] == "Pending"
+    pending["conditions"][0]["lastTransitionTime"] = (NOW - timedelta(seconds=10)).isoformat()
+    assert report(observed, status=pending)["phase"] == "Rejected"

@@ -98,3 +98,9 @@ def test_during_a_removal_the_smaller_quorum_counts():
 def test_no_member_stops_if_a_volume_would_be_deleted_with_its_pod():
     plan = stopping(having(SERVING, a_claim(A, deleting=True)))
     assert (plan.steps, block_reasons(plan)) == ((), ["DataLost"])
+
+
+def test_without_permission_to_read_nodes_a_silent_majority_needs_the_word_of_the_user():
+    observed = replace(stopped(SERVING, B, C), nodes=Unknown("forbidden"))
+    assert "MembersMayRun" in block_reasons(decide(in_phase(observed, "Preparing", PREPARED)))
+    assert phase_of(decide(in_phase(observed, "Preparing", PREPARED, stoppedNodes=["node-2"]))) == "Stopping"

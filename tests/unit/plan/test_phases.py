@@ -20,6 +20,7 @@ from tests.builders import (
     IDENTITY,
     START_CHECK,
     Stage,
+    a_claim,
     a_meta,
     a_pod,
     an_observation,
@@ -230,3 +231,16 @@ def test_a_restore_that_cannot_be_read_is_neither_continued_nor_cancelled(observ
 
 def test_a_paused_cluster_is_not_stopped():
     assert decide(in_phase(with_spec(SERVING, paused=True), "Stopping", PREPARED)).steps == ()
+
+
+@pytest.mark.parametrize("moment", [starting, lambda seen: in_phase(stopped(seen), "Restoring", SELECTED)])
+def test_retaining_volumes_applies_to_the_old_claims_in_every_phase(moment):
+    observed = moment(having(SERVING, a_claim(A, owner=IDENTITY.uid)))
+    assert f"patch PersistentVolumeClaim {A}" in steps_of(decide(observed))
+    assert status_of(observed)["whenDeleted"] == "Delete"
+
+
+def test_a_cancellation_does_not_wait_for_a_node_that_cannot_be_read():
+    observed = having(in_phase(stopped(SERVING), "Cancelling", PREPARED), a_pod(FIRST, deleting=True))
+    assert decide(observed).steps == ()
+    assert [step.grace for step in decide(replace(observed, nodes=Unknown("forbidden"))).steps] == [0]

@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import pytest
 
+from etcd_operator.agent_api.reports import RestoreReports
 from etcd_operator.observation import Cause, Problem, Unknown, UnownedObject
 from etcd_operator.plan.model import CreateCA
 from etcd_operator.resources.kinds import Kind
@@ -94,6 +95,11 @@ def test_the_best_log_of_a_majority_or_of_all_that_are_left_is_the_source(report
     assert source_of(inspected(reports=reports)) == source
 
 
+def test_the_log_of_a_member_that_was_removed_is_no_source():
+    removed = RestoreReports(log=replace(log(2, 91).log, removed=True))
+    assert source_of(inspected(reports={A: log(2, 90), C: removed, B: log(2, 89)})) == (A, True)
+
+
 def test_a_volume_on_a_lost_node_is_waited_for_until_the_user_has_switched_it_off():
     observed, reports = cut_off(without(FENCED, Kind.CLAIM, B), 3), {A: log(2, 90), C: None}
     assert block_reasons(decide(inspected(observed, reports=reports))) == ["NoUsableVolume"]
@@ -160,6 +166,11 @@ def test_only_the_newest_volumes_of_a_deleted_cluster_start_a_restore():
     assert phase_of(decide(asked(RECREATED, BACKUP))) is None
     assert phase_of(decide(asked(kept(RECREATED, cluster_id="b", members=(C,), age=0), VOLUMES))) is None
     assert phase_of(decide(asked(kept(an_observation(Stage.EMPTY), f"earlier.{ID}"), VOLUMES))) is None
+
+
+def test_naming_an_old_claim_does_not_get_around_newer_volumes():
+    newer = kept(RECREATED, cluster_id="b", members=(C,), age=0)
+    assert phase_of(decide(asked(newer, {"volumes": {"clusterID": ID, "claimName": A}}))) is None
 
 
 def test_replaced_volumes_do_not_keep_a_later_cluster_from_starting():

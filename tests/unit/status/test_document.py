@@ -170,7 +170,7 @@ def test_the_selector_of_the_scale_subresource_selects_this_clusters_voters() ->
     [
         ((None, None, None), "Retain"),
         ((IDENTITY.uid, IDENTITY.uid, IDENTITY.uid), "Delete"),
-        ((IDENTITY.uid, None, IDENTITY.uid), "Retain"),
+        ((IDENTITY.uid, None, IDENTITY.uid), "Delete"),
     ],
 )
 def test_when_deleted_is_the_policy_that_the_claims_have_and_not_the_requested_one(
