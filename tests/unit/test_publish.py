@@ -40,6 +40,7 @@ def test_data_of_an_earlier_pod_stays_and_unfinished_directories_are_deleted(tmp
     (tmp_path / "restore-killed" / "member").mkdir(parents=True)
     published = publish(MEMBER, tmp_path, restored(tmp_path, "restore-2", database=b"other"), etcd=etcd)
     assert published["earlier"] is True
+    assert published["used"] is True, "this log doesn't rule it out"
     assert (tmp_path / "member/snap/db").read_bytes() == b"data"
     assert [path.name for path in tmp_path.iterdir()] == ["member"]
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 from datetime import timedelta
 from itertools import repeat
@@ -12,10 +13,12 @@ import pytest
 from etcd_backup import prune as pruning
 from etcd_backup.catalog import find, read_catalog
 from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, StoreError
+from etcd_backup.etcd import find_members
 from etcd_backup.manifest import RestoreTest, encode
 from etcd_backup.prune import delete, prune
 from etcd_backup.retention import Policy
 from etcd_backup.store import Store
+from tests.integration.backup.command import run
 from tests.integration.backup.faults import Fault, Proxy
 from tests.unit.backup.backups import manifest
 
@@ -162,3 +165,24 @@ def test_a_backup_is_deleted_with_its_data(store: Store) -> None:
     assert names(store) == [DAYS[1]]
     delete(store, paths[1], force=True)
     assert store.list().objects == ()
+
+
+def test_a_path_that_is_named_stays_even_if_it_had_expired(store, location, monkeypatch):
+    paths = [add(store, name) for name in DAYS[:3]]
+    assert len(prune(store, "shop/orders", Policy(last=1), dry_run=False).expired) == 2
+    ended = run(location, "prune", "shop/orders", "--keep-last=1", f"--keep-path={paths[0]}", "--keep-path=a/b/c")
+    assert (ended.document["kept"], ended.document["expired"]) == ([DAYS[2], DAYS[0]], [paths[1]])
+    monkeypatch.setattr(pruning, "_GRACE", timedelta(days=-1))
+    prune(store, "shop/orders", Policy(last=1), dry_run=False, keep_paths=paths[:1])
+    assert names(store) == [DAYS[0], DAYS[2]]
+
+
+def test_the_result_files_name_the_cluster_and_those_that_it_replaces(location, etcd, tmp_path):
+    saved, described = tmp_path / "saved", tmp_path / "described"
+    replaces = ("--replaces-cluster-id=0A1", "--replaces-cluster-id=b2")
+    assert run(location, "save", "orders", *etcd.options(), *replaces, f"--result-file={saved}").exit_code == 0
+    assert run(location, "describe", "orders", f"--result-file={described}").exit_code == 0
+    for file in (saved, described):
+        found = json.loads(file.read_text())["manifest"]
+        assert found["etcd"]["clusterID"] == find_members(etcd.access)[0].cluster_id
+        assert found["lineage"]["replacesClusterIDs"] == ["a1", "b2"]

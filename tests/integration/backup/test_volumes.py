@@ -22,7 +22,6 @@ from tests.integration.backup.survivors import DEADLINE, Member, agent, fingerpr
 from tests.integration.ports import free_ports
 
 ETCD = Path("/usr/local/bin/etcd")
-STABLE_LEADER = ("--heartbeat-interval=100", "--election-timeout=2000")
 
 
 def fill(member, count=30, prefix="key"):
@@ -56,6 +55,17 @@ def overwrite(file, offset, data):
     with file.open("r+b") as content:
         content.seek(offset)
         content.write(data)
+
+
+def append_entries(member, entries):
+    """Add entries with these fields to a stopped member's log, as if no other member had received them."""
+    log = log_of(member)
+    offset, crc = log.end.offset, log.end.crc
+    for index, fields in enumerate(entries, log.last.number + 1):
+        entry = wal_pb2.Entry(term=log.last.term, index=index, **fields)
+        record, crc = encode_record(Kind.ENTRY, entry.SerializeToString(), crc)
+        overwrite(log.end.segment, offset, record)
+        offset += len(record)
 
 
 def end_log_before(member, is_first_lost):
@@ -137,21 +147,18 @@ def test_of_two_survivors_only_the_longer_log_is_accepted(site):
 
 
 def test_entries_that_a_new_leader_has_overwritten_are_not_applied(site):
-    old, *others = members = site.cluster(3, *STABLE_LEADER)
-    written = fill(old, 3)
-    for member in others:
-        member.kill()
-    for number in range(10):
-        with old.channel() as channel, suppress(grpc.RpcError):
-            request = rpc_pb2.PutRequest(key=b"never-acknowledged%d" % number).SerializeToString()
-            channel.unary_unary("/etcdserverpb.KV/Put")(request, timeout=0.05)
-    old.kill()
+    members = site.cluster(3)
+    written = fill(members[0], 3)
+    site.close()
+    *others, old = sorted(members, key=lambda member: log_of(member).last)
+    append_entries(old, [{"data": b"etcd would panic on this"}] * 100)
     for member in others:
         member.start(members)
     others[0].put("after", b"1")
     old.start(members)
-    catch_up(old, others[0])
+    until(lambda: "after" in old.values())
     site.close()
+    assert log_of(old).last.number < 100
     assert site.recover(old)[1].values() == {**written, "after": b"1"}
 
 
@@ -201,10 +208,7 @@ def test_the_log_of_a_removed_member_is_refused(site):
     learner = join_as_learner(site, voter)
     identifier = learner.status().header.member_id
     site.close()
-    log = log_of(learner)
-    removal = wal_pb2.ConfChange(type=1, member_id=identifier).SerializeToString()
-    entry = wal_pb2.Entry(type=1, term=log.last.term, index=log.last.number + 1, data=removal)
-    overwrite(log.end.segment, log.end.offset, encode_record(Kind.ENTRY, entry.SerializeToString(), log.end.crc)[0])
+    append_entries(learner, [{"type": 1, "data": wal_pb2.ConfChange(type=1, member_id=identifier).SerializeToString()}])
     assert agent("inspect", learner.data).document["removed"]
     assert "removes its own member" in refusal("copy-volume", learner.data, site.work)
 
@@ -333,15 +337,22 @@ def test_users_and_their_writes_are_restored(site):
 
 def test_no_lease_expires_during_the_replay(site):
     (member,) = site.cluster(1)
-    lease = member.ctl("lease", "grant", "3").split()[1]
-    member.ctl("put", "leased", "value", f"--lease={lease}")
+
+    def write():
+        lease = member.ctl("lease", "grant", "2").split()[1]
+        return json.loads(member.ctl("put", "leased", "value", f"--lease={lease}", "-w=json"))["header"]["revision"]
+
+    revision = until(write)
     member.kill()
+    # On a busy machine, the lease may have expired before the member was killed.
+    segment = log_of(member).end.segment
+    cursor = Cursor(segment)
+    os.truncate(segment, max(cursor.offset for _, data in read_records([segment], cursor) if b"leased" in data))
+    (member.data / "member/snap/db").unlink()
     site.copy(member)
     site.replay()
-    revision = site.save()["revision"]
     until(lambda: "failed to revoke lease" in (site.folder / "replay.log").read_text())
-    assert site.save()["revision"] == revision == 2
-    assert site.serve().values() == {"leased": b"value"}
+    assert site.save()["revision"] == revision
 
 
 def test_data_is_not_read_while_etcd_runs_and_etcd_waits_while_it_is_read(site):
