@@ -197,9 +197,9 @@ class Site:
         arguments = restored.replay_arguments(str(self.work / restored.COPY), str(self.work))
         return self.spawn("replay", *arguments, environment=restored.REPLAY_ENVIRONMENT)
 
-    def save(self):
-        """Run `save-copy`, and return its report."""
-        saved = agent("save-copy", self.work, self.snapshot, f"--timeout={DEADLINE:.0f}s")
+    def save(self, *, gigabytes=0):
+        """Run `save-copy`, and return its report. The transfer of each gigabyte gets as long as all the rest."""
+        saved = agent("save-copy", self.work, self.snapshot, f"--timeout={DEADLINE * (1 + gigabytes):.0f}s")
         assert saved.exit_code == 0, saved.notes + (self.folder / "replay.log").read_text()[-3000:]
         return saved.document
 

@@ -285,7 +285,7 @@ def test_a_database_above_the_default_quota_raises_no_alarm(site):
     member.kill()
     site.copy(member)
     site.replay()
-    saved = site.save()
+    saved = site.save(gigabytes=2.2)
     assert (saved["revision"], saved["alarms"]) == (revision, [])
 
 
