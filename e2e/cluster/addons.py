@@ -26,6 +26,7 @@ def install(settings: Settings) -> None:
         settings, "coredns.yaml", coredns=images.coredns().ref, dns=_dns_in_use(settings), dns_address=str(settings.dns)
     )
     _apply(settings, "folders.yaml")
+    _apply(settings, "nodes.yaml")
     installed.write_text(wanted)
 
 
