@@ -25,11 +25,11 @@ KEY = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 
 @pytest.fixture(scope="module")
 def orders(cluster: Cluster, kube: Kube, namespaces: Namespaces) -> Iterator[EtcdCluster]:
-    """A cluster with a backup every minute. The last two are kept."""
+    """A cluster with a suspended schedule of one backup a minute. The last two are kept."""
     with namespaces.new("backups") as namespace:
         Store(kube, namespace).start(cluster, encryption={"recipients": [KEY]})
         backup = {"storeName": "prod", "schedule": "* * * * *", "restoreTest": "Always", "retention": {"last": 2}}
-        yield EtcdCluster(kube, namespace).apply(backup=backup).becomes_healthy()
+        yield EtcdCluster(kube, namespace).apply(backup={**backup, "suspend": True}).becomes_healthy()
 
 
 def _backups(orders: EtcdCluster) -> dict[str, Json]:
@@ -61,7 +61,8 @@ def test_an_encrypted_backup_is_taken_and_test_restored_while_clients_write(orde
 
 
 def test_scheduled_backups_are_taken_pruned_and_reported_in_the_cluster_status(orders: EtcdCluster) -> None:
-    create_backup(orders, "before-migration", ttl="720h")  # it exists already, unless the previous test failed
+    create_backup(orders, "before-migration", ttl="720h")  # it may exist already
+    orders.change(backup={"suspend": False})
 
     def scheduled() -> list[str]:
         found = _backups(orders).items()
