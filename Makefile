@@ -13,7 +13,8 @@ unexport PYTHONDONTWRITEBYTECODE
 
 # `make test-all` runs whole folders. These lists only decide what `make test` runs as well.
 TOOLS := $(addprefix tests/unit/,bench chaos demo mutants)
-QUICK_INTEGRATION := $(addprefix tests/integration/,api backup/test_command.py deploy/test_what_the_chart_renders.py \
+QUICK_INTEGRATION := $(addprefix tests/integration/,api backup/test_command.py backup/test_lost_majority.py \
+	deploy/test_what_the_chart_renders.py \
 	etcd/test_calls.py etcd/test_membership_contract.py kube/test_calls.py kube/test_status.py releases \
 	test_start_guard.py test_workflow.py)
 QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manifest.py)

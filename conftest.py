@@ -16,6 +16,7 @@ FAILED = pytest.StashKey[bool]()
 SLOW_FILES = (
     "tests/integration/test_operator_process.py",
     "tests/integration/test_local_cluster.py",
+    "tests/integration/backup/test_volumes.py",
     "tests/integration/test_start_guard.py",
     "e2e/scenarios/test_restore.py",
     "e2e/scenarios/test_repair.py",

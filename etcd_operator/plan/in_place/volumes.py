@@ -117,6 +117,8 @@ def _why_useless(
 
 
 def _why_unusable(log: VolumeLog, source: VolumeSource) -> str:
+    if not log.index:
+        return "its log is empty"
     if log.removed:
         return "its member was removed from the cluster"
     return "" if log.cluster_id == source.cluster_id else f"it has the data of cluster {hex_id(log.cluster_id)}"
