@@ -1,91 +1,226 @@
-"""Another version of the operator takes over the clusters of the previous one without restarting members."""
+"""The operator takes over the clusters of each release, also during a resize, and restarts no member."""
 
-import io
-import subprocess
-import tarfile
-from pathlib import Path
+import os
+from contextlib import ExitStack
 
 import pytest
 
-from deploy.render import ROOT
-from e2e.support.clusters import VERSION, EtcdCluster
+from deploy.render import NAMESPACE, definitions
+from e2e.support.admission import Policy
+from e2e.support.clusters import EtcdCluster
+from e2e.support.guarantees import wait_for_writes
 from e2e.support.invariants import has_exactly
-from e2e.support.kube import Json, Kube
-from e2e.support.operator import PREVIOUS_IMAGE, Operator
-from e2e.support.waiting import eventually, throughout
+from e2e.support.kube import Kind
+from e2e.support.operator import PREVIOUS_IMAGE
+from e2e.support.service import service
+from e2e.support.waiting import eventually
+from e2e.support.watch import Watch
+from e2e.support.writer import Writer
+from tests.releases.release import FORMAT_1, RELEASES
 
-FOUR_LINES = f"""\
-apiVersion: etcd-operator.dev/v1alpha1
-kind: EtcdCluster
-metadata: {{name: orders}}
-spec: {{replicas: 3, version: {VERSION}}}
-"""
-SETTINGS: Json = {
-    "etcd": {"snapshotCount": 9000, "extraArgs": {"max-request-bytes": "3145728"}},
-    "resources": {"requests": {"cpu": "30m", "memory": "64Mi"}, "limits": {"memory": "1Gi"}},
-    "pod": {"labels": {"team": "shop"}, "annotations": {"example.com/owner": "orders"}},
-}
+DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
+
+WRITE_TIMEOUT = 30.0
+"""Seconds. A write must fail because of the upgrade, not because the machine is busy."""
+
+
+@pytest.fixture(params=RELEASES, ids=str)
+def release(request):
+    return request.param
 
 
 @pytest.fixture
-def previous_commit(tmp_path: Path) -> Path:
-    """The files of the commit before the current one."""
-    command = ["git", f"--git-dir={ROOT / '.git'}", "archive", "HEAD~1"]
+def checkout(release, tmp_path):
+    """The files of the release."""
     try:
-        done = subprocess.run(command, capture_output=True, timeout=60, check=False)
-    except FileNotFoundError:
-        pytest.skip("git is needed to get the operator of the previous commit")
-    if done.returncode:
-        pytest.skip(f"git can't read the previous commit: {done.stderr.decode().strip()}")
-    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as files:
-        files.extractall(tmp_path, filter="data")
-    return tmp_path
+        return release.extract(tmp_path)
+    except OSError as error:
+        pytest.skip(str(error))
+
+
+@pytest.fixture
+def clusters(kube, namespaces):
+    """A cluster that stays as it is, one that grows and one that shrinks. They aren't created yet."""
+    with ExitStack() as stack:
+        words = ("stable", "growing", "shrinking")
+        yield {word: EtcdCluster(kube, stack.enter_context(namespaces.new(word))) for word in words}
 
 
 @pytest.mark.serial
-def test_another_version_of_the_operator_takes_over_without_restarting_members(
-    kube: Kube, namespace: str, operator: Operator, previous_commit: Path
-) -> None:
-    present = operator.image()
-    orders, tuned = EtcdCluster(kube, namespace, "orders"), EtcdCluster(kube, namespace, "tuned")
-    with operator.replaced_by(previous_commit):
-        kube.apply(FOUR_LINES, namespace=namespace)
-        tuned.apply(**SETTINGS)
-        both = orders.becomes_healthy(), tuned.becomes_healthy()
-        before = tuple(map(_pods_and_restarts, both))
-        assert _leading_image(operator) == PREVIOUS_IMAGE
-    assert _leading_image(operator) == present
+@pytest.mark.usefixtures("nodes")
+def test_the_clusters_of_a_release_continue_after_the_upgrade(operator, release, checkout, clusters):
+    stable, growing, shrinking = clusters.values()
+    with ExitStack() as upgrade, ExitStack() as removal_held:
+        with operator.replaced_by(checkout):
+            _create(release, clusters)
+            _hold_while_joining(growing, operator.cluster.nodes)
+            _hold_while_removing(shrinking, removal_held)
+            if os.environ.get("RECORD_RELEASE"):
+                release.write("clusters.json", {word: _objects(cluster) for word, cluster in clusters.items()})
+            before = {word: _running(cluster) for word, cluster in clusters.items()}
+            secrets, leaving = _secrets(stable), shrinking.status()["membership"]["removing"]["member"]
+            endpoints = upgrade.enter_context(Watch(stable.kube, stable.namespace, [Kind.SLICE]))
+            writers = {word: upgrade.enter_context(_writer(cluster)) for word, cluster in clusters.items()}
 
-    def no_member_has_restarted() -> None:
-        assert tuple(map(_pods_and_restarts, both)) == before, operator.log(tail=20)
+            # The old operator must keep working with the new CRDs.
+            for definition in definitions():
+                stable.kube.apply(definition.read_text(), namespace=NAMESPACE)
+            stable.change(recovery={"replaceAfter": "6m"})
+            _becomes_stable(stable)
+            assert _leading_image(operator) == PREVIOUS_IMAGE
+        assert _leading_image(operator) != PREVIOUS_IMAGE
 
-    throughout(no_member_has_restarted, seconds=15)
-    for cluster in both:
-        cluster.becomes_healthy()
-    tuned.change(etcd={"snapshotCount": 5000})
+        _apply(release, stable, replicas=3)
+        stable.change(recovery={"replaceAfter": "7m"})
+        stable.becomes_healthy()
+        growing.change(paused=False)
+        growing.becomes_healthy()
+        assert shrinking.status()["membership"]["removing"]["cause"] == "ScaleDown"
+        assert _running(shrinking) == before["shrinking"]
+        for writer in writers.values():
+            wait_for_writes(writer)
+        # A member that leaves etcd may fail the write that it is working on, with or without an upgrade.
+        assert writers["shrinking"].failures == ()
+        removal_held.close()
+        shrinking.becomes_healthy()
+        operator.becomes_idle()
 
-    def every_pod_is_recreated() -> None:
-        now, former = _pods_and_restarts(tuned), before[1]
-        assert now.keys() == former.keys(), tuned.status()["plan"]
-        assert not now.items() & former.items(), tuned.status()["plan"]
+    assert writers["stable"].failures == writers["growing"].failures == ()
+    for word, cluster in clusters.items():
+        with cluster.etcd() as etcd:
+            assert etcd.missing(writers[word].acknowledged) == []
+    assert all(_ready_endpoints(change.object) for change in endpoints.changes())
+    assert (_running(stable), _secrets(stable)) == (before["stable"], secrets)
+    assert before["growing"].items() <= _running(growing).items()
+    assert _running(shrinking).items() < before["shrinking"].items()
+    has_exactly(stable, 3)
+    has_exactly(growing, 3)
+    assert leaving not in shrinking.members()
+    kept = {claim["metadata"]["name"] for claim in shrinking.claims() if "deletionTimestamp" not in claim["metadata"]}
+    assert kept == before["shrinking"].keys()
+    _has_the_names_of(release, growing)
+    _new_pods_have_the_settings_of_the_manifest(shrinking)
 
-    eventually(every_pod_is_recreated)
-    tuned.becomes_healthy()
-    assert _pods_and_restarts(orders) == before[0]
-    has_exactly(tuned, 3)
+
+def _create(release, clusters):
+    for word, cluster in clusters.items():
+        _apply(release, cluster, replicas=1 if word == "growing" else 3)
+    for cluster in clusters.values():
+        _becomes_stable(cluster)
 
 
-def _pods_and_restarts(cluster: EtcdCluster) -> dict[str, tuple[str, int]]:
+def _apply(release, cluster, *, replicas):
+    manifest = release.manifest()
+    manifest["spec"]["replicas"] = replicas
+    classes = (each["metadata"] for each in cluster.kube.list(Kind.STORAGE_CLASS))
+    default = next(each["name"] for each in classes if each.get("annotations", {}).get(DEFAULT_CLASS) == "true")
+    manifest["spec"]["storage"]["className" if release == FORMAT_1 else "storageClassName"] = default
+    cluster.kube.apply(manifest, namespace=cluster.namespace)
+
+
+def _becomes_stable(cluster, action="Stable"):
+    """Wait with fields that all releases have."""
+
+    def check():
+        found = cluster.object()
+        assert found["status"]["observedGeneration"] == found["metadata"]["generation"]
+        assert found["status"]["plan"]["action"] == action, found["status"]["plan"]
+
+    eventually(check)
+
+
+def _hold_while_joining(cluster, nodes):
+    """Scale to three members, and pause while the Pod of a new one waits in the start check of the release."""
+    cluster.kube.kubectl("cordon", *nodes)
+    cluster.scale(3)
+
+    def has_a_new_pod():
+        assert len(cluster.pods()) > 1
+
+    def waits_to_join():
+        checks = (each for pod in cluster.pods() for each in pod["status"].get("initContainerStatuses", ()))
+        assert any(each["name"] == "start-check" and "running" in each["state"] for each in checks)
+
+    eventually(has_a_new_pod)
+    cluster.change(paused=True)
+    _becomes_stable(cluster, "Paused")
+    cluster.kube.kubectl("uncordon", *nodes)
+    eventually(waits_to_join)
+
+
+def _hold_while_removing(cluster, stack):
+    """Scale to one member. Until `stack` is closed, no Pod can leave the Service, so the removal can't proceed."""
+    kube, namespace, member = cluster.kube, cluster.namespace, cluster.pods()[0]["metadata"]["name"]
+    label = {"metadata": {"labels": {"attempt": "refused"}}}
+    policy = Policy(
+        kube,
+        namespace,
+        rule={"operations": ["UPDATE"], "resources": ["pods"]},
+        message="Pods can't be changed",
+        attempt=lambda: kube.patch(Kind.POD, namespace, member, label, dry_run=True),
+    )
+    stack.enter_context(policy)
+    cluster.scale(1)
+    cluster.becomes("Blocked", "True")
+
+
+def _writer(cluster):
+    return Writer(service(cluster), interval=0.1, within=WRITE_TIMEOUT)
+
+
+def _has_the_names_of(release, cluster):
+    """Check that the status and the Pods have what programs of the release look for."""
+    status, recorded = cluster.status(), release.read("clusters.json")["stable"]
+    then = recorded["EtcdCluster"]["status"]
+    assert status.keys() >= then.keys() - {"warnings"}
+    assert {each["type"] for each in status["conditions"]} >= {each["type"] for each in then["conditions"]}
+    assert ("onDelete" in status) == (release == FORMAT_1)
+    for pod in cluster.pods():
+        assert pod["metadata"]["labels"].keys() >= recorded["Pod"][0]["metadata"]["labels"].keys()
+
+
+def _new_pods_have_the_settings_of_the_manifest(cluster):
+    """Change a setting of a cluster with one member, and check that its Pod is recreated with all the others."""
+    cluster.change(etcd={"snapshotCount": 5000})
+
+    def check():
+        (pod,) = cluster.pods()
+        wanted = {"--snapshot-count=5000", "--heartbeat-interval=200", "--election-timeout=2000"}
+        assert wanted <= set(pod["spec"]["containers"][0]["args"])
+
+    eventually(check)
+    assert cluster.becomes_healthy().status()["whenDeleted"] == "Delete"
+
+
+def _running(cluster):
     """Return the UID of each member's Pod, and how often its containers were restarted."""
     return {pod["metadata"]["name"]: (pod["metadata"]["uid"], _restarts(pod["status"])) for pod in cluster.pods()}
 
 
-def _restarts(status: Json) -> int:
-    statuses = (*status.get("initContainerStatuses", ()), *status["containerStatuses"])
+def _restarts(status):
+    statuses = (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ()))
     return sum(found["restartCount"] for found in statuses)
 
 
-def _leading_image(operator: Operator) -> str:
-    """Return the image of the active operator."""
+def _secrets(cluster):
+    """Return the version of each Secret but the operator's own: that of 35b41e2 is issued again, for the user root."""
+    secrets = (each["metadata"] for each in cluster.owned(Kind.SECRET))
+    return {each["name"]: each["resourceVersion"] for each in secrets if each["name"] != f"{cluster.name}-operator"}
+
+
+def _ready_endpoints(endpoint_slice):
+    return [each for each in endpoint_slice.get("endpoints") or () if each["conditions"]["ready"]]
+
+
+def _objects(cluster):
+    """Return the EtcdCluster and its objects by kind, without Secrets and managed fields."""
+    found = {kind.value.kind: cluster.owned(kind) for kind in (Kind.POD, Kind.CLAIM, Kind.SERVICE, Kind.BUDGET)}
+    own = cluster.object()
+    for body in (own, *(body for bodies in found.values() for body in bodies)):
+        body["metadata"].pop("managedFields", None)
+    return {"EtcdCluster": own, **found}
+
+
+def _leading_image(operator):
     (leading,) = (pod for pod in operator.pods() if pod["metadata"]["name"] == operator.leader())
-    return str(leading["spec"]["containers"][0]["image"])
+    return leading["spec"]["containers"][0]["image"]
