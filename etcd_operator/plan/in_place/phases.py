@@ -26,6 +26,7 @@ from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, pre
 from etcd_operator.plan.in_place.views import earlier_uids, new_view, old_view
 from etcd_operator.plan.model import Blocker, Delete, Plan, save
 from etcd_operator.plan.restore_pods import deletion
+from etcd_operator.plan.rules.retired import label_old_claims
 from etcd_operator.record import InPlace, MembershipRecord, PendingCleanup, Replaced
 from etcd_operator.resources.kinds import Kind
 
@@ -164,7 +165,8 @@ class _Moment:
         view = self._new_view(request)
         plan = keeping_claims(self.manage(view), view, request)
         if not plan.record.accepts_clients:
-            return self._saving(plan, "starting members")
+            steps = (*plan.steps, *label_old_claims(self.state, self.old))
+            return self._saving(replace(plan, steps=steps), "starting members")
         old, run = self.old, self.run
         version = old.target_version or self.state.observed.cluster.spec.version
         replaced = Replaced(request.spec.cluster_id, run.uid, version, run.last_revision)

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Claim
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
+    from etcd_operator.record import MembershipRecord
 
 
 def forget_abandoned(state: ClusterState) -> Plan | None:
@@ -39,6 +40,15 @@ def forget_abandoned(state: ClusterState) -> Plan | None:
     gone = (f"{member} on node {name}" for member, name in record.abandoned if (member, name) not in kept)
     words = f"no longer out of the operator's reach: {', '.join(gone)}; a kubelet stops every process without a Pod"
     return save(Action.CLEAN_UP, words, replace(record, abandoned=kept))
+
+
+def label_old_claims(state: ClusterState, old: MembershipRecord) -> Iterator[Patch]:
+    """Give the old members' claims their cluster ID, by which they are found later. Joining members may lack it."""
+    claims = (state.observed.claims.get(name) for name in old.all_members if old.accepts_clients)
+    for claim in filter(None, claims):
+        if claim.bound and not claim.meta.deleting and CLUSTER_ID not in claim.meta.labels:
+            patch = {"metadata": {"labels": {CLUSTER_ID: hex_id(old.cluster_id or 0)}}}
+            yield Patch(Kind.CLAIM, claim.meta, patch, f"{claim.meta.name} belongs to the old cluster")
 
 
 def retire_volumes(state: ClusterState) -> Plan | None:
