@@ -39,19 +39,16 @@ def phases(world: World) -> dict[str, str]:
     return {body["metadata"]["name"]: body["status"]["phase"] for body in world.server.list(Kind.RESTORE)}
 
 
-def restored(members: int, *, times: int = 1, joining: int = 0) -> Check:
-    """Return a check: a new cluster is healthy, and the volumes of earlier voters are kept and can't start.
-
-    The claims of `joining` members, which had no cluster ID yet, stay with the EtcdCluster.
-    """
+def restored(members: int, *, times: int = 1) -> Check:
+    """Return a check: a new cluster is healthy, and the volumes of earlier ones are kept and can't start."""
 
     def end(world: World) -> None:
         require(world, len(world.lineage.completed) == times, f"the EtcdRestores are {phases(world)}")
         require(world, set(phases(world).values()) == {"Complete"}, f"the EtcdRestores are {phases(world)}")
-        outcomes.healthy(members, kept=joining)(world)
+        outcomes.healthy(members)(world)
         for about in (claim["metadata"] for claim in world.server.list(Kind.CLAIM)):
             data = world.etcd.stored.get(about["uid"])
-            if data is not None and hex_id(data.cluster_id) in world.lineage.earlier and data.votes:
+            if data is not None and hex_id(data.cluster_id) in world.lineage.earlier:
                 require(world, not about.get("ownerReferences"), f"the old claim {about['name']} has an owner")
                 away = about["annotations"].get(SELECTED_NODE) in world.nodes.silent
                 require(world, away or MARKED in about["annotations"], f"the old claim {about['name']} isn't marked")
@@ -167,13 +164,16 @@ def _majority_lost(members: int, how: str) -> Scenario:
 
 _SERVES = triggers.receives_traffic(3)
 _ONE = {"replicas": 1}
+_DELETE = {"storage": {"whenDeleted": "Delete"}}
 
 FROM_BACKUP = _scenario("3 members are restored in place from a backup", restored(3), *_from_backup())
 FROM_VOLUMES = _majority_lost(3, "claim")
 
 _BACKUPS = (
     FROM_BACKUP,
-    _scenario("1 member is restored in place from a backup", restored(1), *_from_backup(1), change=_ONE),
+    _scenario(
+        "1 member is restored in place from a backup", restored(1), *_from_backup(1), change=_ONE, disturbed=False
+    ),
     _scenario(
         "a restore in place is paused, then resumed",
         restored(1),
@@ -181,12 +181,17 @@ _BACKUPS = (
         requests.resume(when=triggers.after(timedelta(minutes=6))),
         change=_ONE,
     ),
-    _scenario("a restore in place stops first", restored(1), *_from_backup(1, stopFirst=True), change=_ONE),
+    _scenario(
+        "a restore in place stops first, whenDeleted Delete",
+        restored(1),
+        *_from_backup(1, stopFirst=True),
+        change={**_ONE, **_DELETE},
+    ),
     _scenario(
         "restored in place with whenDeleted Delete",
         restored(3),
         *_from_backup(),
-        change={"storage": {"whenDeleted": "Delete"}},
+        change=_DELETE,
         disturbed=False,
     ),
     replace(
@@ -261,7 +266,7 @@ _VOLUMES = (
     ),
     _scenario(
         "restored from the volume of a learner",
-        restored(3, joining=2),
+        restored(3),
         events.change("replicas changes to 3", {"replicas": 3}, when=triggers.receives_traffic(1)),
         events.claims_lost(0, when=_learner_has_data),
         apply(volumes, when=triggers.settled),
@@ -274,6 +279,19 @@ _VOLUMES = (
         events.delete_cluster(when=lambda world: _SERVES(world) and triggers.settled(world)),
         events.create_again(when=triggers.cluster_gone),
         apply(volumes, when=triggers.at_once),
+    ),
+    _scenario(
+        "restored from the volumes of a deleted EtcdCluster whose majority is cut off at first",
+        _has_the_same_client_ca,
+        events.on_node_of(
+            0, "is cut off", Nodes.cut_off, when=lambda world: _SERVES(world) and triggers.settled(world)
+        ),
+        events.on_node_of(1, "is cut off", Nodes.cut_off, when=triggers.at_once),
+        events.delete_cluster(when=triggers.at_once),
+        events.create_again(when=triggers.cluster_gone),
+        apply(volumes, when=triggers.at_once),
+        events.every_node_on(when=NOTICED),
+        disturbed=False,
     ),
 )
 
