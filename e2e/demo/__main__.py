@@ -16,8 +16,10 @@ from e2e.cluster.operator_image import REF
 from e2e.demo import application, backup, disaster
 from e2e.demo.cluster import ORDERS, DemoError, Orders, version
 from e2e.demo.view import view
+from e2e.support.clusters import EtcdCluster
 from e2e.support.kube import Json, Kube, KubeError
 from e2e.support.operator import Operator
+from e2e.support.restores import EtcdRestore
 
 app = typer.Typer(add_completion=False)
 
@@ -40,7 +42,7 @@ def demo(
     orders = Orders(kube, namespace)
     if not isinstance(cluster, LocalCluster) and orders.exists():
         raise DemoError(
-            f"the EtcdCluster {namespace}/{orders.name} exists, and the demo would delete it with its volumes: "
+            f"the EtcdCluster {namespace}/{orders.name} exists, and the demo would destroy two of its volumes: "
             "run `python -m e2e.demo --namespace NAME` with an empty namespace"
         )
     with ThreadPoolExecutor() as pool:
@@ -87,11 +89,7 @@ def _use(console: Console, orders: Orders, status: Json) -> None:
     console.print(
         f"From a Pod that uses the Secret {secret}, which has the address of the Service {status['clientService']}:\n"
     )
-    image = f"gcr.io/etcd-development/etcd:v{version()}"
-    for command, printed in application.run(
-        orders.kube, orders.namespace, application.manifest(secret=secret, image=image)
-    ).items():
-        _command(console, command, printed)
+    _run(console, orders, application.manifest(secret=secret, image=_image()))
 
 
 def _back_up(console: Console, cluster: Cluster, orders: Orders) -> None:
@@ -107,18 +105,38 @@ def _back_up(console: Console, cluster: Cluster, orders: Orders) -> None:
 
 
 def _restore(console: Console, orders: Orders) -> None:
-    console.rule("Everything is lost, and comes back")
-    for command, printed in disaster.lose(orders.kube, orders.namespace, orders.name).items():
+    etcd, get = EtcdCluster(orders.kube, orders.namespace, orders.name), f"kubectl get etcd {orders.name} -o jsonpath="
+    secret = orders.status()["clientSecret"]
+    console.rule("Two of three volumes are destroyed")
+    console.print("The application writes once more. No backup has this write.\n")
+    _run(console, orders, application.manifest(secret=secret, image=_image(), write=application.LAST_WRITE))
+    for command, printed in disaster.lose_majority(etcd).items():
         _command(console, command, printed)
-    console.print("The same manifest is applied again.\n")
-    backup.apply(orders.kube, orders.namespace)
+    recovery = disaster.recovery(etcd)
+    _command(console, f"{get}'{{.status.recovery.plan}}'", recovery["plan"].strip())
+    console.rule("One EtcdRestore brings the cluster back")
+    _command(
+        console,
+        f"{get}'{{.status.recovery.fromVolumes}}' | tee /dev/stderr | kubectl apply -f -",
+        recovery["fromVolumes"].strip(),
+    )
+    restore = EtcdRestore.proposed(etcd)
     with view(console) as shown:
-        seconds = orders.watch(shown)
-    secret, image = orders.status()["clientSecret"], f"gcr.io/etcd-development/etcd:v{version()}"
-    reader = application.reader(secret=secret, image=image)
-    for command, printed in application.run(orders.kube, orders.namespace, reader).items():
+        orders.watch(shown)
+    restore.completes()
+    printed = orders.kube.kubectl("get", "etcdrestores", f"--namespace={orders.namespace}")
+    _command(console, "kubectl get etcdrestores", printed.strip())
+    console.print(f"The application reads its last write, with the same Secret {secret}:\n")
+    _run(console, orders, application.reader(secret=secret, image=_image()))
+
+
+def _image() -> str:
+    return f"gcr.io/etcd-development/etcd:v{version()}"
+
+
+def _run(console: Console, orders: Orders, pod: Json) -> None:
+    for command, printed in application.run(orders.kube, orders.namespace, pod).items():
         _command(console, command, printed)
-    console.print(f"Restored from {orders.status()['restore']['path']} in {seconds:.1f} s.\n", soft_wrap=True)
 
 
 def _print_next_steps(console: Console, cluster: Cluster, orders: Orders, status: Json) -> None:

@@ -8,13 +8,14 @@ from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, ENDPOINTS, KE
 
 NAME = "orders-application"
 WRITE = ("etcdctl", "put", "greeting", "hello from a Pod with a client certificate")
+LAST_WRITE = ("etcdctl", "put", "greeting", "the last write before the disaster")
 READ = ("etcdctl", "get", "greeting")
 FINISHES_WITHIN = 90.0
 
 _FILES = "/etc/orders"
 
 
-def manifest(*, secret: str, image: str) -> Json:
+def manifest(*, secret: str, image: str, write: Sequence[str] = WRITE) -> Json:
     """Return a Pod that writes a key and reads it back over mutual TLS. It needs only `secret`."""
     return {
         "apiVersion": "v1",
@@ -29,7 +30,7 @@ def manifest(*, secret: str, image: str) -> Json:
                 "fsGroup": 65532,
                 "seccompProfile": {"type": "RuntimeDefault"},
             },
-            "initContainers": [_container("write", WRITE, secret, image)],
+            "initContainers": [_container("write", write, secret, image)],
             "containers": [_container("read", READ, secret, image)],
             "volumes": [{"name": "client", "secret": {"secretName": secret, "defaultMode": 0o440}}],
         },

@@ -9,14 +9,11 @@ from e2e.support.kube import Json, Kind, Kube
 from e2e.support.store import Store
 from e2e.support.waiting import eventually
 
-SETTINGS: Json = {
-    "backup": {"storeName": "prod", "schedule": "0 * * * *"},
-    "bootstrap": {"restore": {"storeName": "prod", "ifMissing": "StartEmpty"}},
-}
+SETTINGS: Json = {"backup": {"storeName": "prod", "schedule": "0 * * * *"}}
 COMPLETE_WITHIN = 120.0
 
 
-def apply(kube: Kube, namespace: str) -> None:
+def _apply(kube: Kube, namespace: str) -> None:
     """Apply the manifest with SETTINGS."""
     manifest = yaml.safe_load(ORDERS.read_text())
     manifest["spec"] |= SETTINGS
@@ -27,7 +24,7 @@ def take(cluster: Cluster, kube: Kube, namespace: str, name: str) -> None:
     """Turn on backups, and wait until one has passed its restore test. Raises AssertionError with the reason if not."""
     orders, store = EtcdCluster(kube, namespace, name), Store(kube, namespace)
     store.start(cluster)
-    apply(kube, namespace)
+    _apply(kube, namespace)
 
     def tested() -> None:
         backups = kube.list(Kind.BACKUP, namespace, fields=f"spec.clusterName={name}")

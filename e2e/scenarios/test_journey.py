@@ -7,9 +7,12 @@ import pyrage
 
 from e2e.support.backups import back_up
 from e2e.support.clusters import VERSION, EtcdCluster
+from e2e.support.etcd import Etcd
 from e2e.support.guarantees import writing
 from e2e.support.invariants import all_members_have_the_same_data, has_exactly
 from e2e.support.kube import Kind
+from e2e.support.restores import EtcdRestore, destroy_volumes
+from e2e.support.service import service
 from e2e.support.store import Store, secret
 from e2e.support.waiting import eventually
 from etcd_operator.resources.restore_pod import IDENTITY_KEY
@@ -122,7 +125,33 @@ def restore(journey):
         has_exactly(orders, 3)
 
 
-STEPS = (create, scale_to_5_and_back, lose_the_volume_of_the_leader, upgrade, take_a_backup, lose_everything, restore)
+def lose_two_volumes_and_restore_from_the_third(journey):
+    orders = journey.orders
+    application = service(orders)
+    survivor, *lost = orders.members()
+    with Etcd(application) as etcd:
+        etcd.put("last write", "kept")
+    with orders.etcd() as etcd:
+        # Only a majority must have an acknowledged write, and that could be the two others.
+        assert etcd.get("last write", member=survivor) == "kept"
+    destroy_volumes(orders, *lost)
+    assert EtcdRestore.proposed(orders).completes()["source"]["claimName"] == survivor
+    with Etcd(application) as etcd:
+        assert eventually(lambda: etcd.get("last write")) == "kept"
+        assert etcd.missing(journey.keys) == []
+    all_members_have_the_same_data(orders)
+
+
+STEPS = (
+    create,
+    scale_to_5_and_back,
+    lose_the_volume_of_the_leader,
+    upgrade,
+    take_a_backup,
+    lose_everything,
+    restore,
+    lose_two_volumes_and_restore_from_the_third,
+)
 
 
 def test_a_cluster_keeps_its_data_from_its_creation_to_its_restore(cluster, orders):

@@ -52,6 +52,10 @@ class Volume:
             self._run(f"printf %s {copy[begin : begin + _MAX_ARGUMENT_BYTES]} >> copy")
         self._run("base64 --decode copy | tar --gzip --extract; rm copy")
 
+    def checksums(self) -> str:
+        """Return the SHA-256 of each file of the log, the snapshots and the database."""
+        return self._run("find data/member/ -type f | sort | xargs sha256sum")
+
     def exists(self) -> bool:
         """Return whether the folder still exists. Its node must be running."""
         return "yes" in self.cluster.exec_on_node(

@@ -141,7 +141,7 @@ def endpoints(kube: Kube, namespace: str, name: str) -> dict[str, Endpoint]:
     secret = kube.get(Kind.SECRET, namespace, f"{name}-client")
     data = {key: base64.b64decode(value) for key, value in secret["data"].items()}
     found = {}
-    for pod in kube.list(Kind.POD, namespace, labels=f"{CLUSTER}={name}"):
+    for pod in kube.list(Kind.POD, namespace, labels=f"{CLUSTER}={name},{MEMBER}"):
         member, address = pod["metadata"]["labels"][MEMBER], pod["status"].get("podIP")
         if address:
             found[member] = Endpoint(member, f"{address}:{CLIENT_PORT}", _tls(data, f"{member}.{namespace}.svc"))

@@ -39,6 +39,7 @@ class Kind(Enum):
     CLUSTER = Resource("etcd-operator.dev/v1alpha1", "EtcdCluster", "etcdclusters")
     BACKUP = Resource("etcd-operator.dev/v1alpha1", "EtcdBackup", "etcdbackups")
     STORE = Resource("etcd-operator.dev/v1alpha1", "EtcdBackupStore", "etcdbackupstores")
+    RESTORE = Resource("etcd-operator.dev/v1alpha1", "EtcdRestore", "etcdrestores")
     JOB = Resource("batch/v1", "Job", "jobs")
     POD = Resource("v1", "Pod", "pods")
     CLAIM = Resource("v1", "PersistentVolumeClaim", "persistentvolumeclaims")

@@ -7,6 +7,7 @@ from e2e.support.operator import Operator
 
 SECTIONS: tuple[tuple[str, tuple[str, ...]], ...] = (
     ("EtcdClusters", ("get", "etcdclusters.etcd-operator.dev", "-o", "yaml")),
+    ("EtcdRestores", ("get", "etcdrestores.etcd-operator.dev", "-o", "yaml")),
     ("Pods and claims", ("get", "pods,persistentvolumeclaims,services,secrets", "-o", "wide")),
     ("Events", ("get", "events", "--sort-by=.lastTimestamp")),
 )

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from typing import Any
 
@@ -68,6 +68,22 @@ class Store:
             yield
         finally:
             self.kube.patch(Kind.SERVICE, self.namespace, NAME, {"spec": {"selector": {"app": NAME}}})
+
+    @contextmanager
+    def gone_after(self, cluster: Cluster, size: int) -> Iterator[None]:
+        """Let the server send `size` more bytes, and then reset all its connections until the block ends."""
+        pod = self.kube.get(Kind.POD, self.namespace, NAME)
+        node = pod["spec"]["nodeName"]
+        sent = ["FORWARD", "--source", pod["status"]["podIP"], "--protocol", "tcp", "--sport", str(PORT)]
+        rules = (
+            [*sent, "--jump", "REJECT", "--reject-with", "tcp-reset"],
+            [*sent, "--match", "quota", "--quota", str(size), "--jump", "ACCEPT"],
+        )
+        with ExitStack() as undo:
+            for rule in rules:
+                cluster.exec_on_node(node, ["iptables", "--insert", *rule])
+                undo.callback(cluster.exec_on_node, node, ["iptables", "--delete", *rule])
+            yield
 
     def _is_ready(self) -> None:
         pod = self.kube.get(Kind.POD, self.namespace, NAME)

@@ -1,4 +1,4 @@
-"""The demo deletes its EtcdCluster with all data, so it must not take over one of a user."""
+"""The demo destroys volumes of its EtcdCluster, so it must not take over one of a user."""
 
 from unittest.mock import Mock
 
