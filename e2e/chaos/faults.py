@@ -18,7 +18,7 @@ BASE, WIDE = 3, 5
 
 
 class Kind(StrEnum):
-    """The kinds of faults: of members, nodes, networks, admission and the operator."""
+    """The kinds of faults: of members, nodes, networks, admission and the operator, and restores."""
 
     KILL = "etcd killed"
     DELETE_POD = "Pod deleted"
@@ -36,9 +36,12 @@ class Kind(StrEnum):
     SLOW_WEBHOOK = "webhook slow"
     DEAD_WEBHOOK = "webhook down"
     REJECT_STATUS = "status refused"
+    RESTORE_BACKUP = "backup restored"
+    LOSE_MAJORITY = "majority lost and restored"
 
 
 OF_THE_OPERATOR = frozenset({Kind.KILL_OPERATOR, Kind.CUT_OPERATOR})
+RESTORES = frozenset({Kind.RESTORE_BACKUP, Kind.LOSE_MAJORITY})
 OF_A_MEMBER = frozenset({Kind.KILL, Kind.DELETE_POD, Kind.LOSE_VOLUME})
 OF_A_NODE = frozenset({Kind.POWER_CUT, Kind.LOSE_NODE, Kind.FREEZE, Kind.ISOLATE})
 OF_THE_NETWORK = frozenset({Kind.ISOLATE, Kind.PARTITION_ALL, Kind.CUT_OPERATOR, Kind.SILENCE})
@@ -59,6 +62,7 @@ ROUND = (
     Kind.FREEZE, Kind.ISOLATE, Kind.PARTITION_ALL, Kind.SCALE, *(Kind.KILL_OPERATOR,) * 3, Kind.CUT_OPERATOR,
     Kind.SILENCE,
     Kind.INJECT, Kind.SLOW_WEBHOOK, Kind.DEAD_WEBHOOK, Kind.REJECT_STATUS,
+    Kind.RESTORE_BACKUP, Kind.LOSE_MAJORITY,
 )  # fmt: skip
 """One round of faults. It contains every kind, so that no long run misses one."""
 
@@ -108,7 +112,7 @@ def rejection_message(fault: Fault) -> str:
 def random_faults(seed: str, kinds: Collection[Kind] = tuple(Kind)) -> Iterator[Fault]:
     """Yield faults indefinitely, always the same for the same seed and kinds.
 
-    Each round has all faults of `DEAL` in random order, without those that aren't in `kinds`.
+    Each round has all faults of `ROUND` in random order, without those that aren't in `kinds`.
     """
     rng = random.Random(seed)  # noqa: S311 - it must be repeatable, not secret
     number = 0
@@ -154,11 +158,18 @@ def choose_target(
     all nodes, the control plane first. These rules hold:
 
     - The healthy voters that no fault affects form a quorum, except for the few seconds in which all nodes are cut
-      apart.
+      apart, and during a restore.
+    - A restore begins while no other fault is active. Only faults of the operator may begin before it is complete.
     - Data is lost only while the cluster is healthy, and only faults of the operator may be active at the same time.
     - Only one fault of nodes, networks or admission is active at a time. Otherwise undoing one could undo another one,
       or one could keep another one from being undone.
     """
+    if fault.kind not in OF_THE_OPERATOR and any(each.fault.kind in RESTORES for each in under_way):
+        return NotPossible("the cluster is being restored")
+    return _aim(fault, view, under_way, nodes)
+
+
+def _aim(fault: Fault, view: ClusterView, under_way: Sequence[Target], nodes: Sequence[str]) -> Target | NotPossible:
     match fault.kind:
         case Kind.KILL | Kind.DELETE_POD | Kind.LOSE_VOLUME:
             return _aim_at_member(fault, view, under_way)
@@ -168,11 +179,19 @@ def choose_target(
             return _aim_at_node(fault, view, under_way, nodes)
         case Kind.PARTITION_ALL | Kind.SILENCE:
             return _aim_at_network(fault, view, under_way)
-        case Kind.SCALE:
-            scaled = any(each.fault.kind is Kind.SCALE for each in under_way)
-            return NotPossible("the cluster is being scaled") if scaled else Target(fault)
+        case Kind.SCALE | Kind.RESTORE_BACKUP | Kind.LOSE_MAJORITY:
+            return _aim_at_cluster(fault, view, under_way)
         case Kind.KILL_OPERATOR | Kind.CUT_OPERATOR:
             return _aim_at_operator(fault, view, under_way)
+
+
+def _aim_at_cluster(fault: Fault, view: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:
+    if fault.kind is Kind.SCALE:
+        scaled = any(each.fault.kind is Kind.SCALE for each in under_way)
+        return NotPossible("the cluster is being scaled") if scaled else Target(fault)
+    if under_way or not view.whole:
+        return NotPossible("the cluster isn't healthy")
+    return Target(fault, members=view.voters)
 
 
 def _aim_at_member(fault: Fault, view: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:

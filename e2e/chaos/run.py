@@ -2,16 +2,17 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from e2e.chaos import linearizable, revisions, status_checks
-from e2e.chaos.aftermath import as_specified, lost, read_all, unreported
+from e2e.chaos.aftermath import as_specified, read_all, unreported
 from e2e.chaos.client import Client
 from e2e.chaos.driver import Driver, excluded_times
 from e2e.chaos.faults import BASE, REPLACE_AFTER, Fault, Kind, rejection_message
 from e2e.chaos.observer import Observer
 from e2e.chaos.operations import Operation, Violation
+from e2e.chaos.restores import Restores, without_discarded
 from e2e.chaos.results import Result
 from e2e.chaos.status_monitor import StatusComparer
 from e2e.chaos.tools import Tools
@@ -65,10 +66,12 @@ def run(
     """
     target = environment.target.apply(replicas=BASE, **SPEC).becomes_healthy()
     order = Settings(str(target.kube.kubeconfig), target.namespace, target.name, KEYS, RATE, CLIENTS, seed)
-    tools = Tools(environment.cluster, environment.operator, target)
+    traffic = Traffic(order)
+    restores = Restores(environment.cluster, target, traffic.so_far)
+    tools = Tools(environment.cluster, environment.operator, target, restores)
     try:
         arguments = target.kube, target.namespace, target.name
-        with Observer(*arguments) as observer, StatusComparer(*arguments) as comparer, Traffic(order) as traffic:
+        with Observer(*arguments) as observer, StatusComparer(*arguments) as comparer, traffic:
             _wait_for_writes(traffic)
             began = time.monotonic()
             driver = Driver(tools, observer, faults, environment.cluster.nodes, say)
@@ -80,7 +83,7 @@ def run(
         tools.restore()
     operations = list(traffic.so_far())
     found += unreported(target, _rejections(driver))
-    found += _violations(target, operations)
+    found += _violations(target, operations, restores)
     verdict = status_checks.evaluate(comparer.comparisons(), excluded_times(driver.records))
     return Result(
         seed=seed,
@@ -129,26 +132,26 @@ def _acknowledged(traffic: Traffic) -> int:
     return sum(each.acknowledged for each in traffic.so_far())
 
 
-def _violations(target: EtcdCluster, operations: list[Operation]) -> list[Violation]:
+def _violations(target: EtcdCluster, operations: list[Operation], restores: Restores) -> list[Violation]:
     """Check the cluster, its data and the history. Reads of all keys are added to `operations`."""
     found: list[Violation] = []
+    try:
+        restores.check()
+        operations += asyncio.run(_read_keys(target, first=max((each.number for each in operations), default=0) + 1))
+    except (AssertionError, EtcdError) as error:
+        found.append(Violation(f"the data can't be read: {error}"))
     try:
         as_specified(target, BASE, within=1)
     except (AssertionError, LookupError) as error:
         found.append(Violation(f"the cluster is not as specified: {error!r}"))
-    try:
-        found += asyncio.run(_read_back(target, operations))
-    except EtcdError as error:
-        found.append(Violation(f"the data can't be read: {error}"))
-    return [*found, *linearizable.violations(operations), *revisions.violations(operations)]
+    kept = without_discarded(operations, restores.done)
+    return [*found, *restores.violations, *linearizable.violations(kept), *revisions.violations(operations)]
 
 
-async def _read_back(target: EtcdCluster, operations: list[Operation]) -> Sequence[Violation]:
+async def _read_keys(target: EtcdCluster, *, first: int) -> list[Operation]:
     members = tuple(endpoints(target.kube, target.namespace, target.name).values())
-    first = max((each.number for each in operations), default=0) + 1
     client = Client()
     try:
-        operations += await read_all(client, KEYS, members, first=first)
-        return await lost(client, [each for each in operations if each.acknowledged], members)
+        return await read_all(client, KEYS, members, first=first)
     finally:
         await client.close()

@@ -8,6 +8,7 @@ from itertools import combinations
 from deploy.render import NAMESPACE
 from e2e.chaos.faults import BASE, WIDE, Target, rejection_message
 from e2e.chaos.faults import Kind as Fault
+from e2e.chaos.restores import Restores
 from e2e.cluster import Cluster, ExistingClusterError, LocalClusterError
 from e2e.cluster.firewall import CHAIN
 from e2e.cluster.waiting import until
@@ -45,6 +46,7 @@ class Tools:
     cluster: Cluster
     operator: Operator
     target: EtcdCluster
+    restores: Restores
     _admission: list[Admission] = field(default_factory=list)
 
     def do(self, aim: Target) -> None:
@@ -65,6 +67,8 @@ class Tools:
             case Fault.INJECT | Fault.SLOW_WEBHOOK | Fault.DEAD_WEBHOOK | Fault.REJECT_STATUS:
                 self._remove_admission()
             case Fault.KILL | Fault.DELETE_POD | Fault.LOSE_VOLUME | Fault.KILL_OPERATOR:
+                pass
+            case Fault.RESTORE_BACKUP | Fault.LOSE_MAJORITY:
                 pass
 
     def restore(self) -> None:
@@ -103,6 +107,8 @@ class Tools:
             Fault.SLOW_WEBHOOK: lambda aim: self._install(aim, self._webhook(Response(seconds=SLOW))),
             Fault.DEAD_WEBHOOK: self._stop_webhook,
             Fault.REJECT_STATUS: lambda aim: self._install(aim, no_updates(self.target, rejection_message(aim.fault))),
+            Fault.RESTORE_BACKUP: lambda aim: self.restores.from_backup(f"fault-{aim.fault.number}"),
+            Fault.LOSE_MAJORITY: lambda _: self.restores.from_volumes(),
         }
 
     def _kill(self, aim: Target) -> None:

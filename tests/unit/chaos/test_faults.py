@@ -16,6 +16,7 @@ from e2e.chaos.faults import (
     OF_THE_NETWORK,
     OF_THE_OPERATOR,
     REPLACE_AFTER,
+    RESTORES,
     ROUND,
     SECONDS,
     Fault,
@@ -205,14 +206,20 @@ SIGHTS = st.builds(
 
 @given(SIGHTS, st.lists(st.sampled_from(list(Kind)), max_size=8), st.floats(0, 1, exclude_max=True))
 def test_no_combination_of_faults_affects_the_quorum(observed: ClusterView, kinds: list[Kind], pick: float) -> None:
-    """The only exception is the time in which all nodes are cut apart."""
+    exceptions = {Kind.PARTITION_ALL, *RESTORES}
     under_way: list[Target] = []
     for kind in kinds:
         found = choose_target(fault(kind, pick=pick), observed, under_way, NODES)
         if isinstance(found, NotPossible):
             continue
         under_way.append(found)
-        affected = frozenset[str]().union(
-            *(each.members for each in under_way if each.fault.kind is not Kind.PARTITION_ALL)
-        )
-        assert not found.members or found.fault.kind is Kind.PARTITION_ALL or observed.has_quorum_without(affected)
+        affected = frozenset[str]().union(*(each.members for each in under_way if each.fault.kind not in exceptions))
+        assert not found.members or found.fault.kind in exceptions or observed.has_quorum_without(affected)
+
+
+@pytest.mark.parametrize("restore", sorted(RESTORES))
+def test_a_restore_begins_alone_and_only_faults_of_the_operator_begin_during_it(restore):
+    for kind in Kind:
+        assert isinstance(choose_target(fault(restore), view(), [busy(kind)], NODES), NotPossible)
+        begins = isinstance(choose_target(fault(kind), view(), [busy(restore, *MEMBERS)], NODES), Target)
+        assert begins == (kind in OF_THE_OPERATOR)

@@ -1,0 +1,113 @@
+"""Restores the cluster in place, and checks that the restored one begins with the right data.
+
+A restore compacts the history. So the writes of each cluster are read at their own revisions before it is replaced.
+"""
+
+import asyncio
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
+
+from e2e.chaos.aftermath import lost
+from e2e.chaos.client import Client, Found
+from e2e.chaos.operations import Operation, Violation
+from e2e.cluster import Cluster
+from e2e.support.backups import back_up
+from e2e.support.clusters import EtcdCluster
+from e2e.support.etcd import QUORUM_TIMEOUT, endpoints
+from e2e.support.kube import Kind
+from e2e.support.restores import EtcdRestore, destroy_volumes
+from e2e.support.store import Store
+from e2e.support.waiting import eventually
+from etcd_operator.resources.ownership import CLUSTER_UID
+
+
+@dataclass(frozen=True, slots=True)
+class Restored:
+    """A complete restore: the new cluster begins with revision `first`, and has all writes up to revision `kept`."""
+
+    kept: int
+    first: int
+
+
+def without_discarded(history: Iterable[Operation], restores: Sequence[Restored]) -> list[Operation]:
+    """Return the history without the operations between a backup and its restore. The rest must be linearizable."""
+    return [each for each in history if not any(it.kept < each.revision < it.first for it in restores)]
+
+
+def wrong_start(history: Iterable[Operation], restore: Restored, key: str, found: Found) -> Violation | None:
+    """Return what is wrong if `key` was `found` like this at the first revision after `restore`.
+
+    It may be newer than the last acknowledged write: one without a response may have been applied.
+    """
+    writes = [each for each in history if each.acknowledged and each.key == key and each.revision <= restore.kept]
+    last = max(writes, key=lambda each: each.revision, default=None)
+    begins = f"the restored cluster begins with {key} = {found.value} (mod revision {found.mod_revision})"
+    if found.mod_revision > restore.kept:
+        return Violation(f"{begins}, which is newer than the backup of revision {restore.kept}")
+    if last is None or found.mod_revision > last.revision:
+        return None
+    return None if (found.value, found.mod_revision) == (last.written, last.revision) else Violation(begins, (last,))
+
+
+@dataclass(slots=True)
+class Restores:
+    """The restores of one chaos test. `history` returns the application's operations so far."""
+
+    cluster: Cluster
+    target: EtcdCluster
+    history: Callable[[], Sequence[Operation]]
+    done: list[Restored] = field(default_factory=list)
+    violations: list[Violation] = field(default_factory=list)
+    _begun: EtcdRestore | None = None
+
+    def from_backup(self, name: str) -> None:
+        """Take a backup while the application writes, and apply an EtcdRestore of it."""
+        self.check()
+        store = Store(self.target.kube, self.target.namespace)
+        store.start(self.cluster)
+        path = back_up(self.target, name, storeName=store.name, restoreTest=False)["path"]
+        self._begun = EtcdRestore(self.target, name).apply(backup={"storeName": store.name, "path": path})
+
+    def from_volumes(self) -> None:
+        """Destroy the volumes of all members but the leader, which has every write, and apply the proposed restore."""
+        self.check()
+        with self.target.etcd() as etcd:
+            leader = etcd.leader()
+        destroy_volumes(self.target, *(name for name in self.target.members() if name != leader))
+        self._begun = EtcdRestore.proposed(self.target)
+
+    def check(self) -> None:
+        """Wait for the last restore, and add the writes that the current cluster has lost to `violations`."""
+        if self._begun is not None:
+            self._finish(self._begun)
+            self._begun = None
+        self.violations += asyncio.run(self._read_back())
+
+    def _finish(self, restore: EtcdRestore) -> None:
+        """Record the restore when it is complete. Delete it and the old claims, as users do afterwards."""
+        status, kube, namespace = restore.completes(), self.target.kube, self.target.namespace
+        first = status["newRevision"]
+        self.done.append(Restored(status["revision"] if "path" in status["source"] else first - 1, first))
+        restore.delete()
+
+        def old_claims_are_gone() -> None:
+            claims = (each["metadata"] for each in self.target.claims())
+            old = [each["name"] for each in claims if each["labels"][CLUSTER_UID] != self.target.uid()]
+            for name in old:
+                kube.delete(Kind.CLAIM, namespace, name)
+            assert not old, f"still there: {old}"
+
+        eventually(old_claims_are_gone)
+
+    async def _read_back(self) -> list[Violation]:
+        members = tuple(endpoints(self.target.kube, self.target.namespace, self.target.name).values())
+        history, client = without_discarded(self.history(), self.done), Client()
+        first = self.done[-1].first if self.done else 0
+        try:
+            found = list(await lost(client, [it for it in history if it.acknowledged and it.revision > first], members))
+            for key in sorted({each.key for each in history}) if self.done else ():
+                read = await client.read(members[0], key, revision=first, within=QUORUM_TIMEOUT)
+                found += filter(None, [wrong_start(history, self.done[-1], key, read)])
+        finally:
+            await client.close()
+        return found
