@@ -6,7 +6,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from e2e.bench import backups, create, faults, idle, losses, report, restore, rolls, scale
+from e2e.bench import backups, create, faults, idle, in_place, losses, report, restore, rolls, scale
 from e2e.bench.backups import LocalScenario
 from e2e.bench.harness import Bench, Scenario
 from e2e.bench.results import NotMeasuredError, missed
@@ -32,6 +32,8 @@ SCENARIOS: dict[str, Scenario | LocalScenario] = {
     "downgrade": rolls.DOWNGRADE,
     "resize-storage": rolls.RESIZE_STORAGE,
     "restore": restore.SCENARIO,
+    "restore-in-place": in_place.FROM_BACKUP,
+    "restore-from-volumes": in_place.FROM_VOLUMES,
     "backup": backups.BACKUP,
     "fetch": backups.FETCH,
     "backup-under-load": backups.UNDER_LOAD,

@@ -27,7 +27,7 @@ from e2e.bench.secret import tls
 from e2e.bench.stages import RESTORE, WATCHED, stage_times
 from e2e.bench.subjects import TIMEOUT, VOTERS, create_hand_written, our_manifest
 from e2e.cluster import binaries
-from e2e.support.kube import Kind
+from e2e.support.kube import Json, Kind
 from e2e.support.namespaces import Namespaces
 from e2e.support.store import BUCKET, KEYS, NAME, PORT, Store
 from e2e.support.waiting import eventually
@@ -56,11 +56,13 @@ _PHASES: Final = (
 def measure(bench: Bench) -> Result:
     """Restore both databases in each run, and measure the baseline."""
     ours, baseline = list[Run](), list[Run]()
-    with _backups(bench) as setup:
+    with backups_in_store(bench, small=SMALL, large=SIZE) as setup:
+        setup.etcdctl("snapshot", "save", setup.folder / "snapshot.db")
+        setup.client().upload_file(str(setup.folder / "snapshot.db"), BUCKET, "plain")
         for number in range(1, bench.runs + 1):
             large, small = _restore(bench, "large"), _restore(bench, "small")
             ours.append({**large, "small_seconds": small["seconds"]})
-            baseline.append({**_unavoidable(setup), **create_hand_written(bench)})
+            baseline.append(_with_totals({**_unavoidable(setup), **create_hand_written(bench)}))
             bench.console.print(
                 f"run {number}: first write after {large['write_seconds']:.1f} s, {VOTERS} voters after "
                 f"{large['seconds']:.1f} s, with {SMALL} MiB after {small['seconds']:.1f} s"
@@ -68,11 +70,19 @@ def measure(bench: Bench) -> Result:
             for line in _phases(ours[-1], baseline[-1]):
                 bench.console.print(f"  {line}")
     figures = {
+        "write_ratio": ratio(ours, baseline, of="write_seconds"),
+        "voters_ratio": ratio(ours, baseline, of="seconds", over="voters_seconds"),
         "write_seconds": median_of(ours, "write_seconds"),
         "seconds": median_of(ours, "seconds"),
         "small_ratio": ratio(ours, baseline, of="small_seconds", over="seconds"),
     }
     return Result("restore", ours, baseline, figures)
+
+
+def _with_totals(parts: Run) -> Run:
+    """Return the baseline with its sums: the StatefulSet and the bare work to the first write and to all voters."""
+    write = parts["seconds"] + parts["download_seconds"] + parts["etcdutl_seconds"] + parts["learner_seconds"]
+    return {**parts, "write_seconds": round(write, 2), "voters_seconds": round(write + parts["learner_seconds"], 2)}
 
 
 def _phases(run: Run, baseline: Run) -> Iterator[str]:
@@ -84,14 +94,14 @@ def _phases(run: Run, baseline: Run) -> Iterator[str]:
 
 SCENARIO = Scenario(
     title=f"restore {SIZE} MiB to a new cluster of three members; baseline: the unavoidable parts, and a StatefulSet",
-    goals=(Goal("write_seconds", "≤", 22), Goal("seconds", "≤", 30), Goal("small_ratio", "≤", 3)),
+    goals=(Goal("write_ratio", "≤", 0.95), Goal("voters_ratio", "≤", 1), Goal("small_ratio", "≤", 3)),
     measure=measure,
 )
 
 
 @contextmanager
-def _backups(bench: Bench) -> Iterator[Setup]:
-    """Start a store with the backups `small` and `large` and the plain snapshot `plain`, and the etcd they are from."""
+def backups_in_store(bench: Bench, **sizes: int) -> Iterator[Setup]:
+    """Start a store with a backup of each of the increasing `sizes` in MiB, and the etcd they are from."""
     with tempfile.TemporaryDirectory(prefix="restore-bench-") as name, Namespaces(bench.kube).new("bench") as namespace:
         folder, store = Path(name), Store(bench.kube, namespace)
         store.start(bench.cluster)
@@ -100,17 +110,20 @@ def _backups(bench: Bench) -> Iterator[Setup]:
         os.environ |= KEYS
         with etcd_process.running(VERSION, folder, quota=_QUOTA, fsync=True) as etcd:
             setup = Setup(etcd, Location(BUCKET, endpoint_url=f"http://{address}:{PORT}"), folder)
-            for size, mib in (("small", SMALL), ("large", SIZE)):
+            for backup, mib in sizes.items():
                 fill(etcd, mib)
-                setup.save(size)
-            setup.etcdctl("snapshot", "save", folder / "snapshot.db")
-            setup.client().upload_file(str(folder / "snapshot.db"), BUCKET, "plain")
+                setup.save(backup)
             yield setup
+
+
+def source(backup: str) -> Json:
+    """Return the store and the path of one of the `backups_in_store`."""
+    return {"storeName": "prod", "path": f"orders/bench/{backup}"}
 
 
 def _restore(bench: Bench, backup: str) -> Run:
     name = f"ours-{secrets.token_hex(3)}"
-    bootstrap = {"restore": {"storeName": "prod", "path": f"orders/bench/{backup}"}}
+    bootstrap = {"restore": source(backup)}
     with bench.cleared(), Watch(bench.kube, NAMESPACE, WATCHED) as watch, ThreadPoolExecutor(1) as pool:
         began = time.monotonic()
         bench.kube.apply(our_manifest(name, etcd=bench.etcd, bootstrap=bootstrap), namespace=NAMESPACE)
