@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.backup import BackupPhase, RestoreTests
 from etcd_operator.api.conditions import Reason
+from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
@@ -55,7 +56,9 @@ def backup_health(observed: Observation) -> BackupHealth:
         message = f"EtcdBackups can't be read: {backups.reason}"
         return BackupHealth(None, None, healthy=None, reason=Reason.BACKUPS_UNREADABLE, message=message)
     backups = tuple(each for each in backups if each.saved_at is None or each.saved_at < observed.at + CLOCK_TOLERANCE)
-    if (record := observed.cluster.record).replaced:  # a backup of the replaced cluster doesn't bring this one back
+    record = observed.cluster.record
+    is_starting = record.in_place is not None and record.in_place.phase is InPlacePhase.STARTING
+    if record.replaced or is_starting:  # a backup of the replaced cluster doesn't bring this one back
         backups = tuple(
             each for each in backups if each.saved_at is None or each.cluster_id == hex_id(record.cluster_id or 0)
         )

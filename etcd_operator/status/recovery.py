@@ -85,6 +85,8 @@ def _why_gone(observed: Observation, member: str) -> str:
     claim, pod = observed.claims.get(member), observed.pods.get(member)
     if claim is None or claim.lost:
         return "claim gone" if claim is None else "volume gone"
+    if claim.meta.deleting and (pod is None or pod.meta.deleting):  # only a Pod keeps such a claim
+        return "claim being deleted"
     cause = None if pod is None or pod.problem is None else pod.problem.cause
     return {Cause.DATA_LOST: "volume empty", Cause.DATA_CORRUPTED: "data damaged"}.get(cause, "") if cause else ""
 

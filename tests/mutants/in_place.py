@@ -150,11 +150,8 @@ OTHERS = (
     ),
     *mutations(
         "status/backups.py",
-        (
-            "backups of a replaced cluster aren't healthy",
-            "(record := observed.cluster.record).replaced",
-            "not (record := observed.cluster.record)",
-        ),
+        ("backups of a replaced cluster aren't healthy", "if record.replaced or ", "if "),
+        ("backups of the old cluster aren't healthy once the new one starts", " or is_starting:", ":"),
     ),
 )
 

@@ -13,6 +13,7 @@ from etcd_operator.observation import Unknown
 from etcd_operator.status.backups import backup_health
 from tests.builders import NOW, Stage, a_backup, an_observation, with_spec
 from tests.spec import backup_settings
+from tests.unit.plan.in_place import in_phase
 from tests.unit.status.write import condition, status_of
 
 if TYPE_CHECKING:
@@ -85,3 +86,8 @@ def test_the_message_says_what_failed_or_what_the_next_backup_waits_for() -> Non
     waiting = a_backup("next", phase=BackupPhase.WAITING, message="there is no store")
     assert backup_health(observed(OLD, waiting)).message.endswith(": next: there is no store")
     assert backup_health(observed(waiting)).message == "there is no backup yet: next: there is no store"
+
+
+@pytest.mark.parametrize(("phase", "healthy"), [("Preparing", True), ("Starting", False)])
+def test_backups_of_the_old_cluster_count_only_until_a_restore_starts_the_new_one(phase, healthy):
+    assert backup_health(in_phase(observed(replace(GOOD, cluster_id="7")), phase)).healthy is healthy

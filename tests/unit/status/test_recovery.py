@@ -11,6 +11,8 @@ from tests.builders import (
     CLUSTER_ID,
     NOW,
     a_backup,
+    a_claim,
+    having,
     losing,
     not_responding,
     reporting,
@@ -24,6 +26,7 @@ from tests.unit.plan.in_place import (
     C,
     cut_off,
     in_phase,
+    stopped,
 )
 from tests.unit.status.write import status_of
 
@@ -77,6 +80,12 @@ def test_the_manifests_name_this_cluster_and_never_claim_that_a_node_is_off():
 def test_no_volumes_are_offered_if_none_is_left():
     recovery = status_of(not_responding(losing(SERVING, A, B, C)))["recovery"]
     assert (recovery.keys(), "nothing is lost" in recovery["plan"]) == ({"plan"}, False)
+
+
+def test_claims_that_are_being_deleted_with_their_pods_count_as_lost():
+    observed = having(stopped(SERVING, B, C), a_claim(B, deleting=True), a_claim(C, deleting=True))
+    plan = status_of(observed)["recovery"]["plan"]
+    assert (plan.count("claim being deleted"), "nothing is lost" in plan) == (2, False)
 
 
 def test_there_is_no_plan_with_a_quorum_or_during_a_restore():
