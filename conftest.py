@@ -19,6 +19,8 @@ SLOW_FILES = (
     "tests/integration/backup/test_volumes.py",
     "tests/integration/test_start_guard.py",
     "e2e/scenarios/test_restore.py",
+    "e2e/scenarios/test_restore_in_place.py",
+    "e2e/scenarios/test_clients_across_restores.py",
     "e2e/scenarios/test_repair.py",
     "e2e/scenarios/test_backups.py",
     "e2e/scenarios/test_upgrade.py",

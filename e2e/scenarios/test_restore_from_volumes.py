@@ -58,7 +58,7 @@ def test_three_of_five_members_lose_their_data_one_of_them_by_a_damaged_log(clus
     destroyed, survivors = others[:2], others[2:]
     with paused_then_killed(cluster, orders.pod(damaged)):
         destroy_volumes(orders, *destroyed)
-        Volume.of(cluster, orders.kube, orders.claim(damaged)).truncate_log(KEYS[0])
+        Volume.of(cluster, orders.kube, orders.claim(damaged)).damage_log(KEYS[0])
 
     def the_plan_says_what_is_left():
         plan = orders.status()["recovery"]["plan"]

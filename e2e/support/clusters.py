@@ -7,7 +7,7 @@ from e2e.support.etcd import Etcd
 from e2e.support.kube import Json, Kind, Kube, NotFoundError
 from e2e.support.waiting import DEADLINE, eventually
 from etcd_operator.api import API_VERSION
-from etcd_operator.resources.ownership import CLUSTER, KIND
+from etcd_operator.resources.ownership import CLUSTER, KEPT_CA, KIND
 
 VERSION = "3.6.16"
 
@@ -83,8 +83,11 @@ class EtcdCluster:
         return tuple(self.status()["membership"]["voters"])
 
     def owned(self, kind: Kind) -> list[Json]:
-        """Return the objects of one kind with the cluster's label, also those of an earlier cluster of this name."""
-        return self.kube.list(kind, self.namespace, labels=f"{CLUSTER}={self.name}")
+        """Return the objects of one kind with the cluster's label, also those of an earlier cluster of this name.
+
+        The copy of the client CA is left out: it belongs to the claims.
+        """
+        return self.kube.list(kind, self.namespace, labels=f"{CLUSTER}={self.name},!{KEPT_CA}")
 
     def pods(self) -> list[Json]:
         """Return the member Pods."""

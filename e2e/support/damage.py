@@ -38,10 +38,17 @@ class Volume:
 
     def truncate_log(self, text: str) -> None:
         """Truncate the write-ahead log in the middle of the last record that contains `text`."""
+        self._in_log(text, "truncate --size=$at $log")
+
+    def damage_log(self, text: str) -> None:
+        """Change a byte in the last record of the write-ahead log that contains `text`."""
+        self._in_log(text, "printf '~' | dd of=$log bs=1 seek=$at conv=notrunc status=none")
+
+    def _in_log(self, text: str, script: str) -> None:
         self._run(
             "log=$(ls data/member/wal/*.wal | tail -n 1); "
             f"at=$(grep --only-matching --byte-offset --text --fixed-strings '{text}' $log | tail -n 1 | cut -d: -f1); "
-            "truncate --size=${at:?the log does not hold it} $log"
+            f": ${{at:?the log does not hold it}}; {script}"
         )
 
     def take(self, other: Self) -> None:
