@@ -105,6 +105,7 @@ def backups_in_store(bench: Bench, **sizes: int) -> Iterator[Setup]:
     with tempfile.TemporaryDirectory(prefix="restore-bench-") as name, Namespaces(bench.kube).new("bench") as namespace:
         folder, store = Path(name), Store(bench.kube, namespace)
         store.start(bench.cluster)
+        bench.kube.delete(Kind.STORE, NAMESPACE, store.name)  # that of an earlier run has another endpoint
         store.offer(NAMESPACE)
         address = bench.kube.get(Kind.SERVICE, namespace, NAME)["spec"]["clusterIP"]
         os.environ |= KEYS
