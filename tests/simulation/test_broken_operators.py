@@ -235,7 +235,7 @@ FAULTS = (
         "if pod.running or node_outage(state, pod.member) is not None:\n        return False\n",
         "if pod.not_ready_reason:\n        return True\n",
         scenario_titled("a setting changes while an injected container that crashes keeps all Pods unready"),
-        "stops a member that still receives clients",
+        "ConflictingPlans",
     ),
     Fault(
         "a rolling restart continues although the restarted members are not ready",

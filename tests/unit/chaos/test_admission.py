@@ -132,7 +132,7 @@ class Objects:
 
 def tools(objects: Objects) -> Tools:
     target = EtcdCluster(cast("Kube", objects), "shop")
-    return Tools(cast("Cluster", None), cast("Operator", None), target)
+    return Tools(cast("Cluster", None), cast("Operator", None), target, restores=None)
 
 
 def test_a_policy_is_removed_when_the_fault_is_undone() -> None:

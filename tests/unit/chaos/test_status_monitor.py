@@ -108,9 +108,9 @@ class Objects:
         return None if self.lease is None else {"spec": self.lease}
 
     def list(self, kind: Kind, _: str, *, labels: str) -> list[Json]:
-        """Return the Pods that have all of the labels."""
+        """Return the Pods that have the selected role. All of them are members of the cluster."""
         assert kind is Kind.POD
-        wanted = dict(each.split("=") for each in labels.split(",") if not each.endswith("/cluster=orders"))
+        wanted = dict(each.split("=") for each in labels.split(",") if each.startswith(f"{SERVING}="))
         return [each for each in self.pods if wanted.items() <= each["metadata"]["labels"].items()]
 
 

@@ -16,9 +16,9 @@ class Pods:
     pods: list[Json]
 
     def list(self, kind: Kind, _: str, *, labels: str) -> list[Json]:
-        """Return the Pods that have all of the labels."""
+        """Return the Pods that have the selected role. All of them are members of the cluster."""
         assert kind is Kind.POD
-        wanted = dict(each.split("=") for each in labels.split(",") if not each.endswith("/cluster=orders"))
+        wanted = dict(each.split("=") for each in labels.split(",") if each.startswith(f"{SERVING}="))
         return [pod for pod in self.pods if wanted.items() <= pod["metadata"]["labels"].items()]
 
     def get(self, kind: Kind, _: str, name: str) -> Json:
