@@ -17,6 +17,8 @@ CLOCK_CHANGE = timedelta(hours=2)
 CLOCK_TOLERANCE = timedelta(days=1)
 """A backup that is further in the future comes from a clock that was wrong."""
 
+_NAMED = {"@hourly": "0 * * * *", "@daily": "0 0 * * *", "@weekly": "0 0 * * 0", "@monthly": "0 0 1 * *"}
+
 
 class ScheduleError(ValueError):
     """An invalid schedule or time zone. The message names the field and says what to write instead."""
@@ -50,7 +52,7 @@ def _slots_at(schedule: str, time_zone: str, minute: datetime) -> tuple[datetime
         ) from error
     try:
         # Where clocks are set back, later times of the wall clock may have come already.
-        times = CronSim(schedule, (minute + CLOCK_CHANGE).astimezone(zone), reverse=True)
+        times = CronSim(_NAMED.get(schedule, schedule), (minute + CLOCK_CHANGE).astimezone(zone), reverse=True)
         past = (slot for time in times if (slot := time.astimezone(UTC)) <= minute)
         return next(past), next(past)
     except CronSimError as error:

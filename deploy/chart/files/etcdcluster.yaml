@@ -764,15 +764,16 @@ spec:
                       maxLength: 253
                     schedule:
                       description: |-
-                        When backups are taken, as five cron fields. Without it, only backups that users request are
-                        taken. Starts are spread over up to ten minutes, or a tenth of the interval if that is shorter.
+                        When backups are taken: five cron fields, @hourly, @daily, @weekly or @monthly. Without it, only
+                        backups that users request are taken. Starts are spread over up to ten minutes, or a tenth of
+                        the interval if that is shorter.
                       type: string
                       maxLength: 200
                       x-kubernetes-validations:
-                        - rule: self.matches('^[^ ]+( +[^ ]+){4}$')
+                        - rule: self.matches('^([^ ]+( +[^ ]+){4}|@(hourly|daily|weekly|monthly))$')
                           message: >-
                             use the five cron fields minute, hour, day of month, month and day of week, such as "0 * *
-                            * *" for every hour
+                            * *" for every hour, or one of @hourly, @daily, @weekly and @monthly
                     timeZone:
                       description: The time zone of the schedule, as an IANA name.
                       type: string

@@ -117,7 +117,7 @@ REFUSED = [
     )),
     ({"backup": {}}, "spec.backup.storeName: Required value"),
     *(({"backup": {"storeName": "prod", "schedule": text}}, "use the five cron fields minute, hour, day of month")
-      for text in ("@hourly", "0 0 * * * *", "0 * * *", "")),
+      for text in ("@reboot", "@every 1h", "0 0 * * * *", "0 * * *", "")),
     ({"backup": {"storeName": "prod", "retention": {"last": 0}}}, "this keeps no backup: set how many to keep"),
     ({"backup": {"storeName": "prod", "retention": {"yearly": 1}}}, "use last, hourly, daily, weekly or monthly"),
     ({"backup": {"storeName": "prod", "timeout": "soon"}}, "use hours, minutes and seconds, such as 30m or 1h30m"),

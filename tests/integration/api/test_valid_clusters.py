@@ -107,6 +107,7 @@ ACCEPTED = [
     *({"recovery": {"replaceAfter": text}} for text in ("5m", "90s", "1h30m", "2h", "1h0m30s", "0h1s", "9999h59m59s")),
     {"paused": True},
     {"backup": {"storeName": "prod"}},
+    *({"backup": {"storeName": "prod", "schedule": text}} for text in ("@hourly", "@daily", "@weekly", "@monthly")),
     {"backup": {"storeName": "prod", "schedule": "*/5 0-6 * * MON-FRI", "retention": {"last": 3, "hourly": 24}}},
     *({"bootstrap": {"restore": {"storeName": "prod", "path": path}}} for path in (
         "shop/orders", "shop/orders/3d2a/before-migration", "k3s/etcd-snapshot-node-1-1700000000", "snapshot.db",

@@ -20,6 +20,10 @@ BERLIN = ZoneInfo("Europe/Berlin")
         ("0 * * * *", "Etc/UTC", NOON, NOON),
         ("0 * * * *", "Etc/UTC", NOON - timedelta(seconds=1), NOON - timedelta(hours=1)),
         ("0 * * * *", "Etc/UTC", NOON + timedelta(microseconds=1), NOON),
+        ("@hourly", "Etc/UTC", NOON + timedelta(minutes=59), NOON),
+        ("@daily", "Europe/Berlin", NOON, datetime(2026, 12, 16, 23, tzinfo=UTC)),
+        ("@weekly", "Etc/UTC", NOON, datetime(2026, 12, 13, tzinfo=UTC)),
+        ("@monthly", "Etc/UTC", NOON, datetime(2026, 12, 1, tzinfo=UTC)),
         ("30 1 * * *", "Asia/Tokyo", NOON, datetime(2026, 12, 16, 16, 30, tzinfo=UTC)),
     ],
 )
