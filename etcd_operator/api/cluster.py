@@ -255,10 +255,15 @@ class ClusterSpec:
                 election_timeout_ms=etcd.get("electionTimeoutMs"),
                 extra_args=etcd.get("extraArgs", {}),
             ),
-            tls=TLS(client=ClientTLS(tls["client"]), peer=PeerTLS(tls["peer"])),
+            tls=TLS(client=ClientTLS(_tls_mode(tls["client"])), peer=PeerTLS(_tls_mode(tls["peer"]))),
             recovery=Recovery(replace_after=duration(spec["recovery"]["replaceAfter"])),
             allow_unsafe_version=spec["allowUnsafeVersion"],
             paused=spec["paused"],
             backup=BackupSettings.parse(spec["backup"]) if "backup" in spec else None,
             bootstrap=Bootstrap.parse(spec.get("bootstrap", {})),
         )
+
+
+def _tls_mode(written: str) -> str:
+    """Return the mode. `Disabled` is another name for `Off`, which YAML reads as false unless it has quotes."""
+    return "Off" if written == "Disabled" else written

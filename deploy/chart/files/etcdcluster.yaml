@@ -92,7 +92,10 @@ spec:
               # Rules about several fields are here instead of at their object. There, they would see the object's default {}
               # before the defaults of its fields are set.
               x-kubernetes-validations:
-                - rule: self.tls == oldSelf.tls
+                - rule: >-
+                    (self.tls.client == 'Off' ? 'Disabled' : self.tls.client) ==
+                    (oldSelf.tls.client == 'Off' ? 'Disabled' : oldSelf.tls.client) &&
+                    (self.tls.peer == 'Mutual') == (oldSelf.tls.peer == 'Mutual')
                   fieldPath: .tls
                   message: "spec.tls can't be changed: use the previous values"
                 - rule: >-
@@ -720,15 +723,17 @@ spec:
                     client:
                       description: |-
                         Encryption between applications and etcd. With Mutual, clients need a certificate. With Server,
-                        only etcd has one. Off is plain text.
+                        only etcd has one. Disabled is plain text, and so is "Off" in quotes.
                       type: string
                       default: Mutual
-                      enum: [Mutual, Server, "Off"]
+                      enum: [Mutual, Server, Disabled, "Off"]
                     peer:
-                      description: Encryption between members. Off is plain text without authentication.
+                      description: |-
+                        Encryption between members. Disabled is plain text without authentication, and so is "Off" in
+                        quotes.
                       type: string
                       default: Mutual
-                      enum: [Mutual, "Off"]
+                      enum: [Mutual, Disabled, "Off"]
                 recovery:
                   description: How lost members are replaced.
                   type: object

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_operator.api.cluster import ClusterSpec
 from tests.integration.api.objects import COLLECTION, cluster, explanation
 from tests.integration.apiserver import RefusedError
 
@@ -16,6 +17,8 @@ REJECTED_CHANGES: list[tuple[dict[str, Any], str]] = [
     ({"tls": {"client": "Server"}}, "spec.tls: spec.tls can't be changed"),
     ({"tls": {"client": "Off"}}, "spec.tls can't be changed: use the previous values"),
     ({"tls": {"peer": "Off"}}, "spec.tls: spec.tls can't be changed"),
+    ({"tls": {"client": "Disabled"}}, "spec.tls: spec.tls can't be changed"),
+    ({"tls": {"peer": "Disabled"}}, "spec.tls: spec.tls can't be changed"),
 ]
 
 CHANGES_THAT_RESTART_MEMBERS: list[dict[str, Any]] = [
@@ -189,3 +192,13 @@ def test_a_bootstrapped_cluster_accepts_labels_and_annotations(clusters: Cluster
     name = clusters.bootstrapped()
     changed = clusters.patch(name, {"metadata": {"labels": {"team": "a"}, "annotations": {"note": "b"}}})
     assert changed["metadata"]["labels"] == {"team": "a"}
+
+
+def test_off_can_be_spelled_disabled_later_and_means_the_same(clusters):
+    before = clusters.create(cluster({"tls": {"client": "Off", "peer": "Off"}}))
+    name = clusters.name_of(before)
+    after = clusters.patch(name, {"spec": {"tls": {"client": "Disabled", "peer": "Disabled"}}})
+    assert ClusterSpec.parse(after["spec"]) == ClusterSpec.parse(before["spec"])
+    for change in ({"client": "Server"}, {"peer": "Mutual"}):
+        with pytest.raises(RefusedError, match=r"spec\.tls can't be changed"):
+            clusters.patch(name, {"spec": {"tls": change}})
