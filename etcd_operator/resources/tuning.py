@@ -103,7 +103,11 @@ def too_small_for_quota(spec: ClusterSpec) -> bool:
 
 
 def memory_warning(spec: ClusterSpec) -> str | None:
-    """Return a warning if the memory limit is too low, or None. etcd keeps its whole database in memory."""
+    """Return a warning if the memory is too low, or None. etcd keeps its whole database in memory."""
+    for kind in ("limits", "requests"):
+        written = str(spec.resources.get(kind, {}).get("memory", ""))
+        if written.endswith("m") and whole_number(written) < _MEBIBYTE:
+            return f"resources.{kind}.memory is {written}, and m means a thousandth of a byte: write {written[:-1]}Mi"
     limit, quota = _memory_limit(spec), tuning(spec).quota
     if limit is None or limit >= quota:
         return None

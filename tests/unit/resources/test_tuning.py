@@ -94,3 +94,10 @@ def test_a_memory_limit_below_the_quota_causes_a_warning(memory: str | None, quo
     said = memory_warning(spec)
     assert (said is not None) is warns
     assert said is None or said.startswith("the memory limit of 1Gi is below etcd's quota of 2Gi")
+
+
+@pytest.mark.parametrize("kind", ["limits", "requests"])
+def test_memory_in_thousandths_of_a_byte_causes_a_warning(kind):
+    said = memory_warning(a_spec(resources={kind: {"memory": "512m"}}))
+    assert said == f"resources.{kind}.memory is 512m, and m means a thousandth of a byte: write 512Mi"
+    assert memory_warning(a_spec(resources={kind: {"memory": "1288490188800m"}})) is None  # 1.2Gi
