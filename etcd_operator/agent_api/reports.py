@@ -1,19 +1,29 @@
 """What the agent's containers report in their termination messages, as typed values.
 
 A message may be cut off, come from an older agent, or from a container that a webhook has replaced. So `read` returns
-None for a report that lacks a field or has one of another type.
+None for a report that lacks a field or has one of another type, form or range. Texts are shortened and made printable.
 """
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Self, TypeVar
+
+from etcd_operator.agent_api.untrusted import printable
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 T = TypeVar("T")
+
+_LONGEST_TEXT = 2000
+_LONGEST_LIST = 16
+_LARGEST_NUMBER = 2**62  # Kubernetes has 63 bits, and a restore adds to the revision
+_TIME = re.compile(r"[12][0-9]{3}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{1,9})?(Z|[+-][0-9]{2}:[0-9]{2})")
+_VERSION = re.compile(r"([0-9]{1,4}\.[0-9]{1,4}\.[0-9]{1,4}([-+][0-9A-Za-z.+-]{1,64})?)?")
+_ID = re.compile(r"[0-9a-f]{0,16}")
 
 
 def read(parse: Callable[[Any], T], document: Any) -> T | None:
@@ -67,8 +77,8 @@ class SavedBackup:
             size=_field(manifest, "snapshot.sizeBytes", int),
             stored_size=_field(manifest, "data.sizeBytes", int),
             revision=_field(manifest, "snapshot.revision", int),
-            etcd_version=_field(manifest, "etcd.version", str),
-            cluster_id=_field(manifest, "etcd.clusterID", str, ""),
+            etcd_version=_matching(manifest, "etcd.version", _VERSION),
+            cluster_id=_matching(manifest, "etcd.clusterID", _ID, ""),
         )
 
 
@@ -89,7 +99,7 @@ class RestoreTest:
         return cls(
             passed=_field(test, "passed", bool),
             message=_field(test, "message", str, ""),
-            tested_at=_field(test, "testedAt", str, ""),
+            tested_at=_time(test, "testedAt") if test.get("testedAt") else "",
             seconds=_field(test, "restoreSeconds", int | float, 0),
             keys=_field(test, "keys", int, 0),
         )
@@ -129,10 +139,10 @@ class FoundBackup:
             created_at=_time(document, "manifest.createdAt"),
             size=_field(document, "manifest.snapshot.sizeBytes", int),
             revision=_field(document, "manifest.snapshot.revision", int),
-            etcd_version=_field(document, "manifest.etcd.version", str),
+            etcd_version=_matching(document, "manifest.etcd.version", _VERSION),
             encrypted=_field(document, "manifest.data.file", str, "").endswith(".age"),
-            skipped=tuple(map(str, _field(document, "skipped", list, []))),
-            cluster_id=_field(document, "manifest.etcd.clusterID", str, ""),
+            skipped=_texts(document, "skipped"),
+            cluster_id=_matching(document, "manifest.etcd.clusterID", _ID, ""),
         )
 
 
@@ -156,7 +166,7 @@ class VolumeLog:
     def parse(cls, document: Any) -> Self:
         """Parse the report of `inspect`."""
         return cls(
-            cluster_id=int(_field(document, "clusterID", str), 16),
+            cluster_id=int(_matching(document, "clusterID", _ID), 16),
             term=_field(document, "term", int),
             index=_field(document, "index", int),
             revision=_field(document, "revision", int),
@@ -182,10 +192,10 @@ class Snapshot:
         """Parse the report of `fetch` or `save-copy`."""
         return cls(
             revision=_field(document, "revision", int),
-            alarms=tuple(map(str, _field(document, "alarms", list, []))),
+            alarms=_texts(document, "alarms"),
             authentication=_field(document, "authentication", bool, default=False),
             users=_field(document, "users", str, ""),
-            storage_version=_field(document, "storageVersion", str, ""),
+            storage_version=_matching(document, "storageVersion", _VERSION, ""),
         )
 
 
@@ -224,12 +234,25 @@ def _field(document: Any, path: str, kind: Any, default: Any = None) -> Any:
     for name in path.split("."):
         value = value.get(name) if isinstance(value, dict) else None
     value = default if value is None else value
-    if not isinstance(value, kind):
+    if not isinstance(value, kind) or isinstance(value, bool) != (kind is bool):
         raise TypeError(path)
-    return value
+    if isinstance(value, int | float) and not 0 <= value <= _LARGEST_NUMBER:
+        raise ValueError(path)
+    return printable(value, _LONGEST_TEXT) if isinstance(value, str) else value
+
+
+def _texts(document: Any, path: str) -> tuple[str, ...]:
+    return tuple(printable(str(each), _LONGEST_TEXT) for each in _field(document, path, list, [])[:_LONGEST_LIST])
+
+
+def _matching(document: Any, path: str, pattern: re.Pattern[str], default: str | None = None) -> str:
+    text: str = _field(document, path, str, default)
+    if not pattern.fullmatch(text):
+        raise ValueError(path)
+    return text
 
 
 def _time(document: Any, path: str) -> str:
-    text: str = _field(document, path, str)
+    text = _matching(document, path, _TIME)
     datetime.fromisoformat(text)
     return text

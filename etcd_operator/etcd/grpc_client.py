@@ -111,7 +111,7 @@ class GrpcEtcdClient:
         try:
             async with (
                 aiohttp.ClientSession(timeout=timeout, trust_env=False) as session,
-                session.get(f"{at.metrics_url}/health") as answer,
+                session.get(f"{at.metrics_url}/health", allow_redirects=False) as answer,
             ):
                 return answer.status == HTTPStatus.OK
         except (aiohttp.ClientError, TimeoutError):

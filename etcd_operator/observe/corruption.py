@@ -11,10 +11,11 @@ These were tried on 3.5.35, 3.6.16 and 3.7.3:
 
 from __future__ import annotations
 
-import json
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
+
+from etcd_operator.agent_api.untrusted import json_object, printable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -139,7 +140,7 @@ def corruption_reason(container_message: str) -> str | None:
     """
     said = tuple(_termination_message(container_message))
     read = (sign.read(*words) for words in said for sign in PATTERNS)
-    return next((sentence for sentence in read if sentence is not None), None)
+    return next((printable(sentence) for sentence in read if sentence is not None), None)
 
 
 def _termination_message(message: str) -> Iterator[tuple[str, str]]:
@@ -151,14 +152,6 @@ def _termination_message(message: str) -> Iterator[tuple[str, str]]:
         if line.startswith(_PANIC):
             yield line.removeprefix(_PANIC), ""
         elif line.startswith("{"):
-            entry = _entry(line)
-            if entry.get("level") in _LAST_LEVELS:
+            entry = json_object(line)
+            if str(entry.get("level")) in _LAST_LEVELS:
                 yield str(entry.get("msg", "")), str(entry.get("error", ""))
-
-
-def _entry(line: str) -> dict[str, object]:
-    try:
-        entry: dict[str, object] = json.loads(line)
-    except ValueError:
-        return {}
-    return entry

@@ -7,6 +7,7 @@ import re
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
+from etcd_operator.agent_api.untrusted import printable
 from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.cluster import ClusterSpec, Json
 from etcd_operator.api.times import duration
@@ -384,4 +385,4 @@ def _of_data(container: str, ended: Json, words: str) -> Problem | None:
 
 def _verdict(message: str) -> str:
     verdict = verdict_of(message)
-    return verdict.message if verdict else "the start check found no data"
+    return printable(verdict.message) if verdict else "the start check found no data"

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from datetime import datetime
+from http import HTTPStatus
 from typing import TYPE_CHECKING
 
 import aiohttp
 
 from etcd_operator.agent_api.reports import Failure, FoundBackup, Published, RestoreReports, Snapshot, VolumeLog, read
+from etcd_operator.agent_api.untrusted import json_object
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.kube.errors import NotFound, Refused
 from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
@@ -44,6 +46,9 @@ _CRASHES = 3
 
 _PROGRESS_WITHIN = 0.25
 """Seconds to wait for the progress of a download."""
+
+_LARGEST_PROGRESS = 1024
+"""Bytes. The agent's answer has about 50."""
 
 
 def parse_restore_pod(body: Json) -> RestorePod:
@@ -143,16 +148,23 @@ def _store_name(cluster: Cluster) -> str:
 async def download_progress(ip: str) -> int | None:
     """Return how many percent of the snapshot the Pod at this address has downloaded; None if it doesn't say.
 
-    It is rounded down to tens, because each change is written to the status.
+    It is rounded down to tens, because each change is written to the status. Any program may answer at that address, so
+    this follows no redirect, decompresses nothing, and reads only a short answer.
     """
     host = f"[{ip}]" if ":" in ip else ip
     timeout = aiohttp.ClientTimeout(total=_PROGRESS_WITHIN)
     try:
         async with (
-            aiohttp.ClientSession(timeout=timeout, trust_env=False) as session,
-            session.get(f"http://{host}:{PROGRESS_PORT}/") as answer,
+            aiohttp.ClientSession(timeout=timeout, trust_env=False, auto_decompress=False) as session,
+            session.get(f"http://{host}:{PROGRESS_PORT}/", allow_redirects=False) as answer,
         ):
-            found = await answer.json()
-            return int(10 * found["done"] / found["total"]) * 10 if found["total"] else None
-    except (aiohttp.ClientError, TimeoutError, ValueError, KeyError, TypeError):
+            length = answer.content_length
+            if answer.status != HTTPStatus.OK or length is None or length > _LARGEST_PROGRESS:
+                return None
+            found = json_object((await answer.content.readexactly(length)).decode())
+    except (aiohttp.ClientError, TimeoutError, ValueError, EOFError):
         return None
+    done, total = found.get("done"), found.get("total")
+    if type(done) is int and type(total) is int and total and 0 <= done <= total:
+        return 10 * done // total * 10
+    return None

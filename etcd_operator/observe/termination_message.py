@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import json
+from etcd_operator.agent_api.untrusted import json_object, printable
 
 KEPT = 2000
 """Bytes. Kubernetes keeps the last 2 KiB of a log, so the first line may be incomplete."""
@@ -16,19 +16,16 @@ _TELLING = frozenset({"error", "fatal", "panic"})
 def exit_reason(message: str) -> str:
     """Return the last line of `message` that says why a container exited; empty if there is none."""
     lines = message.strip().splitlines()
-    whole = lines[1:] if len(message.encode()) >= KEPT and len(lines) > 1 else lines
+    whole = lines[1:] if len(message.encode(errors="replace")) >= KEPT and len(lines) > 1 else lines
     said = (_fatal_message(line) for line in reversed(whole))
-    return next((words for words in said if words), "")[:LONGEST]
+    return printable(next((words for words in said if words), "").replace("\t", " "))[:LONGEST]
 
 
 def _fatal_message(line: str) -> str:
     """Return message and error of a log line, if its level ends a process."""
     if not line.startswith("{"):
         return line.strip()
-    try:
-        entry = json.loads(line)
-    except ValueError:
-        return ""
-    if entry.get("level") not in _TELLING:
+    entry = json_object(line)
+    if str(entry.get("level")) not in _TELLING:
         return ""
     return ": ".join(str(entry[field]) for field in ("msg", "error") if entry.get(field))

@@ -55,7 +55,7 @@ def verdict_of(termination_message: str) -> Verdict | None:
         found = json.loads(termination_message)
         code = next(code for code in ExitCode if code.word == found["verdict"])
         return Verdict(code, str(found["message"]))
-    except (ValueError, KeyError, TypeError, StopIteration):
+    except (ValueError, KeyError, TypeError, StopIteration, RecursionError):
         return None
 
 

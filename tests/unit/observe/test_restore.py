@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import gzip
 import json
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
@@ -120,3 +122,41 @@ async def test_the_progress_of_a_download_is_read_in_steps_of_ten_percent(
         progress(47, 100)
         assert await download_progress("127.0.0.1") == 40
     assert shown == [(47, 100)]
+
+
+PROGRESS = b'{"done": 5, "total": 10}'
+
+
+def http(body, *headers, status="200 OK"):
+    """Return an answer of a server."""
+    return "\r\n".join([f"HTTP/1.1 {status}", f"Content-Length: {len(body)}", *headers, "", ""]).encode() + body
+
+
+@pytest.mark.parametrize(
+    ("answer", "percent"),
+    [
+        (http(PROGRESS), 50),
+        (http(PROGRESS + b" " * 2000), None),
+        (http(gzip.compress(PROGRESS), "Content-Encoding: gzip"), None),
+        (http(b"", "Location: /other", status="302 Found"), None),
+        (http(PROGRESS, status="500 Error"), None),
+        (http(PROGRESS)[:-3], None),
+        (http(b"[" * 1000), None),
+        (http(b"\xff"), None),
+        (http(b'{"done": 11, "total": 10}'), None),
+        (http(b'{"done": -1, "total": 10}'), None),
+        (http(b'{"done": 1e999, "total": 1}'), None),
+        (http(b'{"done": "x", "total": true}'), None),
+    ],
+    ids=range(12),
+)
+async def test_only_a_short_plain_answer_counts_as_progress(answer, percent, monkeypatch):
+    async def serve(reader, writer):
+        request = await reader.readuntil(b"\r\n\r\n")
+        writer.write(http(PROGRESS) if b"/other" in request else answer)
+        writer.close()
+
+    async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
+        monkeypatch.setattr(restores, "PROGRESS_PORT", server.sockets[0].getsockname()[1])
+        monkeypatch.setattr(restores, "_PROGRESS_WITHIN", 30)
+        assert await download_progress("127.0.0.1") == percent
