@@ -6,6 +6,8 @@ that folder. The certificate is for the user root, because authentication may be
 
 from __future__ import annotations
 
+import re
+
 CERTIFICATE, KEY = "tls.crt", "tls.key"
 """Files in the private folder. The certificate is its own CA, and is used by server and client."""
 
@@ -28,6 +30,23 @@ _NAME = "restore-test"
 # Required by etcd, but nothing listens there.
 _PEER_URL = "http://localhost:2380"
 _CLIENT_URL = "https://localhost:2379"
+
+_KILLED = 126  # from here on, a program couldn't be started, or got a signal
+_ROUTINE = re.compile(r'"level":"(debug|info|warn)"|\t(debug|info|warn)\t')
+_LOCAL_CAUSES = re.compile(
+    "no space left on device|disk quota exceeded|file too large|input/output error|read-only file system"
+    "|permission denied|operation not permitted|not supported|no such file or directory|too many open files"
+    "|out of memory|cannot allocate memory|failed to reserve|resource temporarily unavailable|failed to create new OS"
+    "|address already in use|bind: |exec format error|unknown flag|unknown command|flag provided but not defined"
+    "|not empty",
+    re.IGNORECASE,
+)
+
+
+def may_be_damage(exit_code: int, output: str) -> bool:
+    """Return whether the data can be why `etcdutl` or `etcd` has ended, and not the machine or a wrong program."""
+    lines = (line for line in output.splitlines() if not _ROUTINE.search(line))
+    return 0 < exit_code < _KILLED and not any(map(_LOCAL_CAUSES.search, lines))
 
 
 def client_url(folder: str) -> str:

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.reports import RestoreTest, SavedBackup, kept_backups, read
+from etcd_operator.agent_api.restored import may_be_damage
 from etcd_operator.api.backup import BackupSpec, StoreSpec
 from etcd_operator.kube.errors import NotFound
 from etcd_operator.kube.port import Json
@@ -35,9 +36,6 @@ if TYPE_CHECKING:
 
     from etcd_operator.kube.port import Kube
 
-
-_KILLED = 128
-"""Exit codes from here on name a signal."""
 
 _CRASHES = 3
 """How often etcd must have exited on the restored data before the backup counts as damaged."""
@@ -162,8 +160,8 @@ def parse_job(job: Json, pods: Sequence[Json]) -> BackupJob:
 
 
 def _unrestorable(over: Json, error: str) -> RestoreTest | None:
-    """Return a failed restore test if etcdutl can't read the snapshot; None if it was killed or had no space."""
-    if not 0 < over["exitCode"] < _KILLED or "no space left on device" in error:
+    """Return a failed restore test if etcdutl can't read the snapshot; None if the cause isn't the data."""
+    if not may_be_damage(over["exitCode"], over.get("message", "")):
         return None
     return RestoreTest(passed=False, message=error, tested_at=over.get("finishedAt", ""))
 

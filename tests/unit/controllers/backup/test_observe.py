@@ -208,7 +208,15 @@ def test_a_job_can_succeed_without_a_report() -> None:
 
 @pytest.mark.parametrize(
     ("code", "message", "failed"),
-    [(2, "panic: page 3 already freed", True), (137, "", False), (1, "write: no space left on device", False)],
+    [
+        (2, "panic: page 3 already freed", True),
+        (137, "", False),
+        (1, "write: no space left on device", False),
+        (1, "Error: mkdir /work/data: permission denied", False),
+        (255, "exec format error", False),
+        (2, "fatal error: runtime: out of memory\n\ngoroutine 1:", False),
+        (1, "Error: unknown flag: --name", False),
+    ],
 )
 def test_a_snapshot_that_etcdutl_cannot_restore_has_failed_its_test(code: int, message: str, *, failed: bool) -> None:
     over = {"exitCode": code, "message": message, "finishedAt": "2026-12-17T12:00:00Z"}
