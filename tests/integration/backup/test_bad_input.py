@@ -42,7 +42,7 @@ def complaint(**location: Any) -> str:
     ("changes", "message"),
     [
         ({"bucket": "backup"}, "s3://backup refused .* there is no such bucket: create it, or correct --store"),
-        ({"endpoint_url": "{http}/backups"}, "use the address only, without the bucket"),
+        ({"endpoint_url": "{http}/backups"}, "to the address only, without the bucket"),
         ({"endpoint_url": "http://127.0.0.1:1"}, "http://127.0.0.1:1 can't be reached: check --s3-endpoint"),
         ({"endpoint_url": "{https}"}, "{https}: its certificate isn't trusted: name its CA with --s3-ca"),
         ({"endpoint_url": "{tls_on_http}"}, "it doesn't speak TLS: correct --s3-endpoint, perhaps to http://"),
