@@ -21,6 +21,7 @@ _LEAF = struct.Struct("<IIII")  # whether it is a bucket, position, key size, va
 _BRANCH = struct.Struct("<IIQ")  # position, key size, child
 _BUCKET = struct.Struct("<QQ")  # root page, sequence; without a root page, the only page follows
 _META = struct.Struct("<IIIIQ")  # magic, version, page size, flags, root page of all buckets
+_PAGES = struct.Struct("<56xQ")  # of a meta page: number of pages
 _COMMIT = struct.Struct("<64xQQ")  # of a meta page: transaction, checksum of all after the header
 
 _MAGIC = 0xED0CDAED
@@ -37,6 +38,12 @@ _LAST_KEY_OF_META = b"term"
 _COMPACTIONS = (b"finishedCompactRev", b"scheduledCompactRev")
 
 _MALFORMED = (struct.error, IndexError, RecursionError, UnicodeDecodeError)
+
+LARGEST_INDEX = 32 * 1024 * 1024
+"""The most bytes that are read of one bucket, such as that of the users. Keys and values are never read."""
+
+_DEEPEST = 64  # levels of branch pages; 8 GiB have about 5
+_LONGEST_KEY = 1024
 
 # The last key of a page comes after the values before it. Only what looks like a page but isn't can be longer.
 _LONGEST_PAGE = 64 * 1024 * 1024
@@ -75,13 +82,34 @@ class Applied:
     index: int
 
 
+@dataclass(frozen=True, slots=True)
+class Head:
+    """What the newest meta page, which is at `offset`, says of a database. `size` is the bytes of all its pages."""
+
+    offset: int
+    page_size: int
+    root: int
+    size: int
+
+
 EMPTY = Applied(Contents(_FIRST_REVISION, "", (), authentication=False), 0)
 
 
-def read_contents(file: BinaryIO) -> Contents:
-    """Read an uncompressed snapshot with a few random reads; raises DamagedError if it isn't one of etcd."""
+def read_head(file: BinaryIO) -> Head:
+    """Read the first pages of a snapshot or of a member's database; raises DamagedError if it is neither."""
+    offset = file.seek(_newest_meta(file))
+    page = file.read(_COMMIT.size)
+    page_size, root = _read_meta(page)
+    return Head(offset, page_size, root, _PAGES.unpack_from(page)[0] * page_size)
+
+
+def read_contents(file: BinaryIO, meta: int = 0) -> Contents:
+    """Read an uncompressed snapshot with a few random reads; raises DamagedError if it isn't one of etcd.
+
+    `meta` is the offset of its newest meta page.
+    """
     try:
-        return _Database(file).contents()
+        return _Database(file, meta).contents()
     except _MALFORMED as error:
         raise _not_a_database(error) from error
 
@@ -113,12 +141,13 @@ class RevisionScan:
     A page may come before the one that refers to it. So this remembers where each branch page ends, and the newest
     revision of each leaf page that can have the newest of all: the snapshot's is at least `floor`, which the member
     had reached before. Free pages still have their old content, but no page in use refers to them.
+
+    A member's database needs its `head`, because its first page may not be the newest meta page.
     """
 
-    def __init__(self, floor: int) -> None:
+    def __init__(self, floor: int, head: Head | None = None) -> None:
         self._floor = floor
-        self._page_size = 0
-        self._root = 0
+        self._page_size, self._root = (0, 0) if head is None else (head.page_size, head.root)
         self._first = 0  # number of the first page in `_rest`
         self._rest = b""
         self._last_child: dict[int, int] = {}
@@ -157,9 +186,11 @@ class RevisionScan:
         return max(_FIRST_REVISION, *(self._newest_below(page) for page in buckets.values()))
 
     def _newest_below(self, page: int | tuple[int, bytes]) -> int:
-        while isinstance(page, int) and page in self._last_child:
+        for _ in range(_DEEPEST):
+            if not isinstance(page, int) or page not in self._last_child:
+                return self._newest.get(page, 0)
             page = self._last_child[page]
-        return self._newest.get(page, 0)
+        raise _too_deep()
 
     def _remember(self, data: bytes, offset: int, number: int, kind: int, count: int) -> int:
         """Keep what matters of one page; returns up to where `data` must reach for that, and keeps nothing before."""
@@ -214,6 +245,7 @@ class _Database:
 
     def __init__(self, file: BinaryIO, meta: int = 0) -> None:
         self._file = file
+        self._size = file.seek(0, os.SEEK_END)
         file.seek(meta)
         self._page_size, self._root = _read_meta(file.read(_HEADER.size + _META.size))
 
@@ -251,15 +283,26 @@ class _Database:
         return iter(()) if top is None else self._below(top)
 
     def last_key(self, bucket: bytes) -> bytes:
-        """The last key of a bucket; empty if it has none."""
-        page = self._top(bucket)
-        while page is not None and _HEADER.unpack_from(page)[1] == _IS_BRANCH:
-            page = self._page(_children(page)[-1])
-        return b"" if page is None else next((key for key, _ in reversed(list(_items(page)))), b"")
+        """The last key of a bucket; empty if it has none. Its page isn't read whole, because values can be large."""
+        value = self._bucket(bucket)
+        if value is None:
+            return b""
+        number, _ = _BUCKET.unpack_from(value)
+        if not number:
+            return max((key for key, _ in _items(value[_BUCKET.size :])), default=b"")
+        for _ in range(_DEEPEST):
+            start = number * self._page_size
+            _, kind, count, _ = _HEADER.unpack(self._read(start, _HEADER.size))
+            if kind != _IS_BRANCH:
+                last = _element(start, count - 1, _LEAF)
+                _, position, key_size, _ = _LEAF.unpack(self._read(last, _LEAF.size))
+                return self._read(last + position, min(key_size, _LONGEST_KEY)) if count else b""
+            number = _BRANCH.unpack(self._read(_element(start, count - 1, _BRANCH), _BRANCH.size))[2]
+        raise _too_deep()
 
     def _check_below(self, level: list[int], seen: set[int]) -> None:
         """Check these pages and all below them, level by level and in the order of the file."""
-        pages = self._file.seek(0, os.SEEK_END) // self._page_size
+        pages = self._size // self._page_size
         while level:
             children: list[int] = []
             for number in sorted(level):
@@ -283,24 +326,45 @@ class _Database:
                 return number * self._page_size + element + position + len(name) + _BUCKET.size
         return 0
 
+    def _bucket(self, name: bytes) -> bytes | None:
+        return dict(self._below(self._page(self._root))).get(name)
+
     def _top(self, bucket: bytes) -> bytes | None:
-        value = dict(self._below(self._page(self._root))).get(bucket)
+        value = self._bucket(bucket)
         if value is None:
             return None
         root, _ = _BUCKET.unpack_from(value)
         return self._page(root) if root else value[_BUCKET.size :]
 
     def _below(self, page: bytes) -> Iterator[tuple[bytes, bytes]]:
-        if _HEADER.unpack_from(page)[1] != _IS_BRANCH:
-            yield from _items(page)
-            return
-        for child in _children(page):
-            yield from self._below(self._page(child))
+        waiting: list[int] = []
+        seen: set[int] = set()
+        size = 0
+        while True:
+            if _HEADER.unpack_from(page)[1] == _IS_BRANCH:
+                waiting += reversed(_children(page))
+            else:
+                yield from _items(page)
+            if not waiting:
+                return
+            number = waiting.pop()
+            if number in seen:
+                raise _too_deep()
+            seen.add(number)
+            page = self._page(number)
+            if (size := size + len(page)) > LARGEST_INDEX:
+                raise DamagedError(f"a bucket of its metadata is larger than {LARGEST_INDEX // 2**20} MiB")
 
     def _page(self, number: int) -> bytes:
-        self._file.seek(number * self._page_size)
-        page = self._file.read(self._page_size)
-        return page + self._file.read(_HEADER.unpack_from(page)[3] * self._page_size)
+        start = number * self._page_size
+        size = (1 + _HEADER.unpack(self._read(start, _HEADER.size))[3]) * self._page_size
+        if size > LARGEST_INDEX:
+            raise DamagedError(f"page {number} is larger than {LARGEST_INDEX // 2**20} MiB")
+        return self._read(start, size)
+
+    def _read(self, start: int, size: int) -> bytes:
+        self._file.seek(min(start, self._size))
+        return self._file.read(size)
 
 
 def _read_meta(start: bytes) -> tuple[int, int]:
@@ -308,7 +372,7 @@ def _read_meta(start: bytes) -> tuple[int, int]:
     if len(start) < _HEADER.size + _META.size:
         raise DamagedError("the snapshot is empty or ends within its first page")
     magic, version, page_size, _, root = _META.unpack_from(start, _HEADER.size)
-    if (magic, version) != (_MAGIC, _VERSION) or not page_size:
+    if (magic, version) != (_MAGIC, _VERSION) or page_size not in _PAGE_SIZES:
         raise DamagedError("the snapshot does not begin like an etcd database")
     return page_size, root
 
@@ -342,11 +406,16 @@ def _children(page: bytes) -> list[int]:
 
 def _items(page: bytes) -> Iterator[tuple[bytes, bytes]]:
     """Keys and values of a leaf page."""
+    room = len(page)
     for index in range(_HEADER.unpack_from(page)[2]):
         element = _element(0, index, _LEAF)
         _, position, key_size, value_size = _LEAF.unpack_from(page, element)
         value = element + position + key_size
-        yield page[element + position : value], page[value : value + value_size]
+        item = page[element + position : value], page[value : value + value_size]
+        room -= len(item[0]) + len(item[1])
+        if room < 0:
+            raise struct.error("the elements of a page overlap")
+        yield item
 
 
 def _revision(key: bytes) -> int:
@@ -361,6 +430,10 @@ def _compacted(meta: dict[bytes, bytes]) -> int:
 def _alarm(member: bytes) -> str:
     """The kind of an AlarmMember, its second and last field (api/etcdserverpb/rpc.proto)."""
     return {1: "NOSPACE", 2: "CORRUPT"}.get(member[-1], f"alarm {member[-1]}")
+
+
+def _too_deep() -> DamagedError:
+    return DamagedError(f"its pages form a loop, or more than {_DEEPEST} levels")
 
 
 def _not_a_database(error: Exception) -> DamagedError:

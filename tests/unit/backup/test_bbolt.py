@@ -148,3 +148,26 @@ def test_a_file_that_is_no_database_is_rejected(content: bytes) -> None:
     with pytest.raises(DamagedError):  # noqa: PT012 - either may raise it
         scan.feed(content)
         scan.revision()
+
+
+@pytest.mark.parametrize(
+    "pages",
+    [
+        (leaf(2, [POINTER]), branch(3, [3])),
+        (branch(2, [3, 3]), branch(3, [2, 2])),
+        (struct.pack("<QHHI", 2, 2, 1, 2**32 - 1),),
+        (leaf(2, [(BUCKET, b"key", root_of(2**64 - 1))]),),
+        (header(2, 2, 200) + struct.pack("<IIII", 0, 0, 1, 2**31) * 200,),
+    ],
+    ids=["loop of keys", "loop of buckets", "endless page", "page beyond the file", "overlapping values"],
+)
+def test_pages_that_would_be_read_without_end_are_rejected(pages):
+    with pytest.raises(DamagedError):
+        read_contents(io.BytesIO(database(*pages)))
+
+
+def test_a_loop_of_pages_in_a_stream_is_rejected():
+    scan = RevisionScan(0)
+    scan.feed(database(leaf(2, [POINTER]), branch(3, [3])))
+    with pytest.raises(DamagedError, match="form a loop"):
+        scan.revision()
