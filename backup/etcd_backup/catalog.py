@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from etcd_backup.errors import DamagedError, NotFoundError, RefusedError
+from etcd_backup.errors import ArchivedError, DamagedError, NotFoundError, RefusedError, RejectedError, StoreError
 from etcd_backup.history import histories, replaced_ids
 from etcd_backup.layout import MANIFEST, RESTORE_TEST, BackupPath, split_key
 from etcd_backup.manifest import Manifest, RestoreTest, read_manifest, read_restore_test
@@ -16,9 +16,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
     from datetime import datetime
 
-    from etcd_backup.store import Listing, Store
+    from etcd_backup.store import Listing, Store, StoredObject
 
 _CONNECTIONS = 8
+
+_MOST_UNANSWERED = 8
+"""If the store gives no answer for this many backups, the store has failed, and not those backups."""
 
 
 class State(StrEnum):
@@ -28,6 +31,7 @@ class State(StrEnum):
     UNTESTED = "Untested"
     FAILED = "Failed"
     DAMAGED = "Damaged"
+    UNREADABLE = "Unreadable"
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +40,8 @@ class Backup:
 
     `manifest` is None if it can't be read, and `problem` says what is wrong with the objects themselves. `test` is the
     restore test of exactly the data that the manifest names. `skipped` are newer backups that can't be restored.
+    `unreadable` is why the store didn't return the manifest or the test, which says nothing about the backup. `written`
+    is when the manifest was stored.
     """
 
     path: BackupPath
@@ -43,28 +49,50 @@ class Backup:
     test: RestoreTest | None = None
     problem: str | None = None
     skipped: tuple[str, ...] = ()
+    unreadable: StoreError | None = None
+    written: datetime | None = None
 
     @property
     def state(self) -> State:
         """What is known about it."""
+        if self.manifest is None and self.unreadable is not None:
+            return State.UNREADABLE
         if self.problem is not None:
             return State.DAMAGED
         if self.test is None:
             return State.UNTESTED
         return State.VERIFIED if self.test.passed else State.FAILED
 
+    def may_be_newer_than(self, other: Backup) -> bool:
+        """Whether it is newer, or for lack of a manifest, wasn't stored earlier."""
+        if self.manifest is not None and other.manifest is not None:
+            return _age(self) < _age(other)
+        return self.written is not None and other.written is not None and self.written >= other.written
+
 
 def read_catalog(store: Store, path: str = "") -> tuple[tuple[Backup, ...], Listing]:
-    """All backups below `path`, newest first, and the listing from which they come. Damaged ones come last."""
+    """All backups below `path`, newest first, and the listing from which they come. Those without a manifest come last.
+
+    A manifest that is damaged, or that the store doesn't return, affects only its own backup.
+    """
     listing = store.list(path)
-    files: dict[BackupPath, dict[str, int]] = {}
+    files: dict[BackupPath, dict[str, StoredObject]] = {}
     for item in listing.objects:
         if found := split_key(item.key):
-            files.setdefault(found[0], {})[found[1]] = item.size
-    complete = [(path, sizes) for path, sizes in files.items() if MANIFEST in sizes]
-    with ThreadPoolExecutor(_CONNECTIONS) as pool:
-        found_backups = pool.map(lambda item: _read(store, *item), complete)
-        backups = [backup for backup in found_backups if backup is not None]
+            files.setdefault(found[0], {})[found[1]] = item
+    complete = [(path, objects) for path, objects in files.items() if MANIFEST in objects]
+    backups: list[Backup] = []
+    unanswered = 0
+    pool = ThreadPoolExecutor(_CONNECTIONS)
+    try:
+        for backup in filter(None, pool.map(lambda item: _read(store, *item), complete)):
+            backups.append(backup)
+            if backup.unreadable is not None and not isinstance(backup.unreadable, RejectedError):
+                unanswered += 1
+                if unanswered >= _MOST_UNANSWERED:
+                    raise backup.unreadable
+    finally:
+        pool.shutdown(cancel_futures=True)
     return tuple(sorted(backups, key=_age)), listing
 
 
@@ -101,6 +129,7 @@ def choose(backups: Sequence[Backup], path: str) -> Backup:
 
     Raises NotFoundError if there is none, DamagedError if none can be restored, and RefusedError if it fits several
     clusters, or one that started over with other data: then the newest backup may not be the one that is wanted.
+    Raises StoreError if the store doesn't return the manifest of a backup that may be the right one.
     """
     for backup in backups:
         if str(backup.path) == path:
@@ -111,6 +140,7 @@ def choose(backups: Sequence[Backup], path: str) -> Backup:
         raise NotFoundError(f"there is no backup at {path}")
     current = not_replaced(backups)
     good = [backup for backup in current if backup.state in (State.VERIFIED, State.UNTESTED)]
+    _require_answers(current, good[0] if good else None)
     if not good:  # not NotFoundError, for the same reason as in `find`
         others = "" if len(current) == len(backups) else ", except those of a replaced cluster: name one by its path"
         raise DamagedError(f"{path}: none of its {len(backups)} backups can be restored{others}")
@@ -133,8 +163,20 @@ def choose(backups: Sequence[Backup], path: str) -> Backup:
             f"the cluster started over with other data between {before.path} (revision {before.snapshot.revision}) and "
             f"{after.path} (revision {after.snapshot.revision}): name the backup that you want"
         )
-    skipped = tuple(str(each.path) for each in current if each.manifest and _age(each) < _age(newest))
+    skipped = tuple(str(each.path) for each in current if each.may_be_newer_than(newest))
     return replace(newest, skipped=skipped) if skipped else newest
+
+
+def _require_answers(backups: Sequence[Backup], newest: Backup | None) -> None:
+    """Raise StoreError if a backup that can't be read may be better than `newest`. Only an archived one is skipped."""
+    for backup in backups:
+        if backup.manifest is not None or (error := backup.unreadable) is None:
+            continue
+        if newest is None:
+            raise error
+        if backup.may_be_newer_than(newest) and not isinstance(error, ArchivedError):
+            cause = f"{error.cause}; so {backup.path} can't be read, which may be newer than {newest.path}"
+            raise StoreError(cause, f"{error.remedy or 'try again'}, or name a backup by its whole path", error.code)
 
 
 def not_replaced(backups: Sequence[Backup]) -> list[Backup]:
@@ -169,26 +211,31 @@ def _age(backup: Backup) -> tuple[bool, float, BackupPath]:
     return backup.manifest is None, -(backup.manifest.created.timestamp() if backup.manifest else 0), backup.path
 
 
-def _read(store: Store, path: BackupPath, sizes: dict[str, int]) -> Backup | None:
-    content = store.get(path.key(MANIFEST))
-    if content is None:  # deleted since the listing
-        return None
+def _read(store: Store, path: BackupPath, objects: dict[str, StoredObject]) -> Backup | None:
+    backup = Backup(path, None, written=objects[MANIFEST].modified)
     try:
+        content = store.get(path.key(MANIFEST))
+        if content is None:  # deleted since the listing
+            return None
         manifest = read_manifest(content, path)
     except DamagedError as error:
-        return Backup(path, None, problem=str(error))
-    test = _read_test(store, manifest) if RESTORE_TEST in sizes else None
-    size = sizes.get(manifest.data.file)
-    problem = None
-    if size is None:
+        return replace(backup, problem=str(error))
+    except StoreError as error:
+        return replace(backup, problem=f"the manifest of {path} can't be read: {error}", unreadable=error)
+    data, problem = objects.get(manifest.data.file), None
+    if data is None:
         problem = f"its data object {manifest.data.file} is missing"
-    elif size != manifest.data.size:
-        problem = f"its data object has {size} bytes instead of {manifest.data.size}"
-    return Backup(path, manifest, test, problem)
+    elif data.size != manifest.data.size:
+        problem = f"its data object has {data.size} bytes instead of {manifest.data.size}"
+    backup = replace(backup, manifest=manifest, problem=problem)
+    try:
+        return replace(backup, test=read_test(store, manifest)) if RESTORE_TEST in objects else backup
+    except StoreError as error:
+        return replace(backup, unreadable=error)
 
 
-def _read_test(store: Store, manifest: Manifest) -> RestoreTest | None:
-    """The result for the very data that the manifest names; one that can't be read proves nothing."""
+def read_test(store: Store, manifest: Manifest) -> RestoreTest | None:
+    """The result for the very data that the manifest names; one that can't be parsed proves nothing."""
     content = store.get(manifest.path.key(RESTORE_TEST))
     try:
         test = None if content is None else read_restore_test(content, manifest.path)

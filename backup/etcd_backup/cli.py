@@ -11,16 +11,26 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from etcd_backup import options, volume_cli
-from etcd_backup.catalog import Backup, find, not_replaced, read_catalog
+from etcd_backup import options, pem, volume_cli
+from etcd_backup.catalog import Backup, State, find, not_replaced, read_catalog, read_test
 from etcd_backup.codecs import new_identity, read_identities
-from etcd_backup.command import FILE, FOLDER, combined, command, timeout_option
+from etcd_backup.command import FILE, FOLDER, Commands, combined, command, timeout_option
 from etcd_backup.console import Console, size, table
-from etcd_backup.errors import BackupError, DamagedError, InputError, NotFoundError, UntestedError
-from etcd_backup.layout import checked_path, checked_segment
+from etcd_backup.errors import (
+    ArchivedError,
+    BackupError,
+    DamagedError,
+    EtcdError,
+    InputError,
+    NotFoundError,
+    RefusedError,
+    UntestedError,
+)
+from etcd_backup.layout import checked_key, checked_path, checked_segment
 from etcd_backup.retention import Policy
-from etcd_backup.snapshot_file import SnapshotFile, find_snapshot_file
 from etcd_backup.store import Store
+from etcd_backup.target import STANDARD_OUTPUT, written
+from etcd_operator.agent_api.untrusted import printable
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -29,9 +39,10 @@ if TYPE_CHECKING:
     from etcd_backup.etcd import Access
     from etcd_backup.manifest import Manifest, RestoreTest
     from etcd_backup.save import Saved
+    from etcd_backup.snapshot_file import SnapshotFile
 
 
-@click.group(context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110})
+@click.group(cls=Commands, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110})
 @click.version_option(package_name="etcd-operator", message="%(version)s")
 def app() -> None:
     """Saves etcd to S3-compatible stores, and proves each backup by restoring it.
@@ -39,7 +50,7 @@ def app() -> None:
     Credentials come from where AWS's tools read them: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile, a web
     identity or the machine's role. PATH is what `list` shows, such as orders/b7a1…/20261217-060000; a cluster's path,
     such as orders, means its newest backup. `describe` and `fetch` also take the path of a snapshot file that another
-    tool has stored.
+    tool has stored, also in zip, gzip or zstd.
     """
 
 
@@ -94,7 +105,11 @@ def _with_etcd(function: Callable[..., None]) -> Any:
         access = options.access(
             endpoints, ca=ca, certificate=certificate, key=key, user=user, password_file=password_file
         )
-        function(console, access=access, **values)
+        try:
+            function(console, access=access, **values)
+        except EtcdError:
+            pem.check_access(access)
+            raise
 
     add = combined(
         click.option(
@@ -131,7 +146,7 @@ _IDENTITY = click.option(
 @_with_etcd
 @click.argument("cluster")
 @combined(
-    click.option("--name", help="Name of the backup. Default: the time in UTC. If it exists, nothing is done."),
+    click.option("--name", help="Name of the backup. Default: the time in UTC. If it exists, it isn't saved again."),
     click.option("--uid", help="Tells clusters of the same name apart. Default: etcd's cluster ID."),
     click.option("--recipient", "recipients", multiple=True, help="Encrypt for this public key (age1… or ssh-…)."),
     click.option("--recipients-file", multiple=True, type=FILE, help="Encrypt for all keys in this file."),
@@ -171,19 +186,19 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
     with console.progress("Saving") as progress:
         saved = saving.save(store, access, request, progress)
     manifest, test = saved.manifest, None
-    text = f"{manifest.path} exists already: nothing was done"
+    text = f"{manifest.path} exists already: {'it was not saved again' if values['verify'] else 'nothing was done'}"
     if saved.created:
         text = (
             f"Saved {manifest.path}: revision {manifest.snapshot.revision}, {size(manifest.snapshot.size)}, "
             f"stored as {size(manifest.data.size)} in {manifest.seconds:.1f} s"
         )
-        if values["verify"]:
-            try:
-                test = _restore(console, store, manifest, [request.reader], values)
-            except BackupError:
-                console.note(text)
-                raise
-            text += f"\n{_served(test)}"
+    if values["verify"]:
+        try:
+            test = _test_of(console, store, saved, request.reader, values)
+        except BackupError:
+            console.note(text)
+            raise
+        text += f"\n{_served(test)}"
     console.result({**_document(Backup(manifest.path, manifest, test)), "created": saved.created}, text)
     if values["prepare"]:
         _prepare(console, store, saved, request.reader, values["prepare"], timeout=request.timeout)
@@ -195,6 +210,12 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
 def list_(console: Console, store: Store, path: str) -> None:
     """List backups, newest first: all, or those below PATH."""
     backups, _ = read_catalog(store, _checked(path))
+    errors = [each.unreadable for each in backups if each.manifest is None and each.unreadable]
+    if len(errors) == len(backups) and (general := [each for each in errors if not isinstance(each, ArchivedError)]):
+        raise general[0]  # the store returns no manifest at all
+    for backup in backups:
+        if backup.unreadable is not None:
+            console.note(f"Warning: {backup.path} can't be read: {backup.unreadable}")
     header = ("PATH", "CREATED (UTC)", "REVISION", "SIZE", "STORED", "STATE")
     text = table(header, [_row(backup) for backup in backups]) if backups else "There are no backups."
     console.result({"backups": [_document(backup) for backup in backups]}, text)
@@ -203,9 +224,12 @@ def list_(console: Console, store: Store, path: str) -> None:
 @_command
 @_with_store
 @click.argument("path")
-def describe(console: Console, store: Store, path: str) -> None:
+@timeout_option("1h")
+def describe(console: Console, store: Store, path: str, **_: Any) -> None:
     """Show all that is known about one backup."""
     found = _chosen_or_file(console, store, path)
+    if isinstance(found, Backup) and found.state is State.UNREADABLE:
+        _readable(found)
     document = {**_document(found), "skipped": found.skipped} if isinstance(found, Backup) else found.to_json()
     console.result(document, "\n".join(_lines(document)))
 
@@ -213,32 +237,39 @@ def describe(console: Console, store: Store, path: str) -> None:
 @_command
 @_with_store
 @click.argument("path")
-@click.argument("file", type=FILE)
+@click.argument("file", type=click.Path(allow_dash=True, readable=False))
 @combined(
     _IDENTITY,
     click.option("--force", is_flag=True, help="Replace FILE if it exists."),
+    click.option("--skip-hash-check", is_flag=True, help="Accept a file without etcd's hash, such as member/snap/db."),
     click.option("--progress-port", type=click.IntRange(1, 65535), help="Report the progress over HTTP on this port."),
     timeout_option("1h"),
 )
-def fetch(console: Console, store: Store, path: str, file: Path, **values: Any) -> None:
-    """Write a backup's snapshot to FILE, checked, for `etcdutl snapshot restore`."""
+def fetch(console: Console, store: Store, path: str, file: str, **values: Any) -> None:
+    """Write a backup's snapshot to FILE, checked, for `etcdutl snapshot restore`. With -, to standard output."""
     from etcd_backup import fetch as fetching
     from etcd_backup.progress import reported_on
 
-    if file.exists() and not values["force"]:
-        raise InputError(f"{file} exists: name another file, or add --force")
-    found = _chosen_or_file(console, store, path)
+    if file == STANDARD_OUTPUT and console.is_json:
+        raise InputError("the snapshot and JSON can't both go to standard output: use --result-file instead of -o json")
     timeout = options.duration(values["timeout"]).total_seconds()
-    with console.progress("Fetching") as show, reported_on(values["progress_port"], show) as progress:
-        if isinstance(found, Backup):
-            manifest, identities = _readable(found), _identities(values["identity"])
-            contents = fetching.fetch(store, manifest, file, identities, timeout=timeout, progress=progress)
-            name, length, version = str(manifest.path), manifest.snapshot.size, manifest.source.version
-        else:
-            contents = fetching.fetch_file(store, found.stored, file, timeout=timeout, progress=progress)
-            name, length, version = found.stored.key, found.stored.size, contents.storage_version
-    document = {"path": name, "file": str(file), "etcdVersion": version, **contents.to_json()}
-    console.result(document, f"{file} is {name}: revision {contents.revision}, {size(length)}")
+    with written(file, force=values["force"]) as target:
+        found = _chosen_or_file(console, store, path)
+        with console.progress("Fetching") as show, reported_on(values["progress_port"], show) as progress:
+            if isinstance(found, Backup):
+                manifest, identities = _readable(found), _identities(values["identity"])
+                contents = fetching.fetch(store, manifest, target, identities, timeout=timeout, progress=progress)
+                name, version = str(manifest.path), manifest.source.version
+            else:
+                skip = values["skip_hash_check"]
+                contents = found.fetch(target, skip_hash_check=skip, timeout=timeout, progress=progress)
+                name, version = found.stored.key, contents.storage_version
+        summary = f"{name}: revision {contents.revision}, {size(target.stat().st_size)}"
+    document = {"path": name, "file": file, "etcdVersion": version, **contents.to_json()}
+    if file == STANDARD_OUTPUT:
+        console.report(document, f"Fetched {summary}")
+    else:
+        console.result({**document, "file": str(target)}, f"{target} is {summary}")
 
 
 @_command
@@ -328,11 +359,34 @@ def prune(
         "leftovers": list(pruned.leftovers),
         "unfinishedUploads": list(pruned.uploads),
         "kept": list(pruned.kept),
+        "warnings": list(pruned.warnings),
     }
+    for warning in pruned.warnings:
+        console.note(f"Warning: {warning}")
     verb = "Would delete" if dry_run else "Deleted"
     lines = [f"{verb} {found}" for found in (*pruned.backups, *pruned.leftovers, *pruned.uploads)]
     lines += [f"Expired, and deleted in a few hours: {found}" for found in pruned.expired]
     console.result(document, "\n".join([*lines, f"Backups kept: {len(pruned.kept)}"]))
+
+
+def _test_of(console: Console, store: Store, saved: Saved, identity: Any, values: dict[str, Any]) -> RestoreTest:
+    """Return a passed restore test of the backup that `save` has created or found, or raise.
+
+    Only the process that saved an encrypted backup has a key for it. Any other has to rely on the recorded test.
+    """
+    manifest = saved.manifest
+    if saved.created or not manifest.recipients:
+        return _restore(console, store, manifest, [identity], values)
+    test = read_test(store, manifest)
+    if test is None:
+        raise _needs_identity(manifest)
+    if not test.passed:
+        raise _unrestorable(manifest, test)
+    return test
+
+
+def _needs_identity(manifest: Manifest) -> UntestedError:
+    return UntestedError(f"{manifest.path} exists already and is encrypted: test it with `verify --identity`")
 
 
 def _restore(
@@ -383,7 +437,7 @@ def _prepare(console: Console, store: Store, saved: Saved, identity: Any, folder
 
     manifest = saved.manifest
     if not saved.created and manifest.recipients:
-        raise UntestedError(f"{manifest.path} exists already and is encrypted: test it with `verify --identity`")
+        raise _needs_identity(manifest)
     with console.progress("Fetching") as progress:
         try:
             staged.prepare(store, manifest, [identity], folder, timeout=timeout, progress=progress)
@@ -402,9 +456,14 @@ def _checked(path: str) -> str:
     return checked_path(path, what="the path") if path else ""
 
 
+def _key(path: str) -> str:
+    path = path.strip("/")
+    return checked_key(path) if path else ""
+
+
 def _chosen(console: Console, store: Store, path: str) -> Backup:
     """The backup that a path means; a newer one that can't be restored is not skipped silently."""
-    chosen, backups = find(store, _checked(path))
+    chosen, backups = find(store, _key(path))
     for other in not_replaced(backups):
         if other.manifest is None and other is not chosen:
             console.note(f"Warning: {other.problem}")
@@ -417,14 +476,18 @@ def _chosen_or_file(console: Console, store: Store, path: str) -> Backup | Snaps
     """The backup that a path means, or the snapshot file there; raises NotFoundError if there is neither."""
     try:
         return _chosen(console, store, path)
-    except NotFoundError:
-        file = find_snapshot_file(store, _checked(path))
-        if file is None:
+    except (NotFoundError, RefusedError) as error:  # a file may lie next to the backups of a cluster
+        from etcd_backup.snapshot_file import SnapshotFile
+
+        stored = store.stat(_key(path)) if _key(path) else None
+        if stored is None or (isinstance(error, RefusedError) and not stored.size):  # some stores show folders
             raise
-        return file
+        return SnapshotFile(store, stored)
 
 
 def _readable(backup: Backup) -> Manifest:
+    if backup.manifest is None and backup.unreadable is not None:
+        raise backup.unreadable
     if backup.manifest is None or backup.problem is not None:
         raise DamagedError(f"{backup.path} can't be restored: {backup.problem}")
     return backup.manifest
@@ -465,7 +528,8 @@ def _lines(document: dict[str, Any], indent: str = "") -> list[str]:
     for name, value in document.items():
         if isinstance(value, dict):
             nested = _lines(value, f"{indent}  ")
-            lines += [f"{indent}{name}:", *nested] if nested else []
+            lines += [printable(f"{indent}{name}:"), *nested] if nested else []
         elif value:
-            lines.append(f"{indent}{name}: {', '.join(map(str, value)) if isinstance(value, list) else value}")
+            shown = ", ".join(map(str, value)) if isinstance(value, list) else value
+            lines.append(printable(f"{indent}{name}: {shown}"))
     return lines

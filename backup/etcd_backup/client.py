@@ -10,6 +10,7 @@ import boto3.session
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError
 
+from etcd_backup.answers import limit_answers
 from etcd_backup.errors import InputError
 
 if TYPE_CHECKING:
@@ -27,10 +28,11 @@ def new_client(location: Location) -> Any:
     secure = not (location.endpoint_url or "https:").startswith("http:")
     _ask_the_store_for_roles(location)
     try:
-        return boto3.session.Session().client(
+        session = boto3.session.Session()
+        client = session.client(
             "s3",
             endpoint_url=location.endpoint_url,
-            region_name=location.region or "us-east-1",
+            region_name=location.region or session.region_name or "us-east-1",
             verify=location.ca_file,
             config=Config(
                 connect_timeout=_CONNECT_TIMEOUT,
@@ -48,6 +50,8 @@ def new_client(location: Location) -> Any:
         )
     except (BotoCoreError, ValueError) as error:
         raise InputError(f"the options for the store can't be used: {error}") from error
+    limit_answers(client, location)
+    return client
 
 
 def _ask_the_store_for_roles(location: Location) -> None:

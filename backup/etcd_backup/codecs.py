@@ -9,12 +9,14 @@ import pyrage
 
 from etcd_backup.errors import DamagedError, InputError
 from etcd_backup.pipeline import BLOCK, Blocks, Reader
+from etcd_backup.private_keys import has_private_key, private_recipient
+from etcd_backup.text_file import read_lines
 from etcd_operator.agent_api.errors import ErrorCode
 
 if sys.version_info >= (3, 14):
-    from compression import zstd
+    from compression import zstd as zstd  # noqa: PLC0414 - for archives.py
 else:
-    from backports import zstd
+    from backports import zstd as zstd  # noqa: PLC0414
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -106,20 +108,23 @@ def new_identity() -> Any:
 
 def read_identities(file: Path) -> list[Any]:
     """Private keys from a file as `age-keygen` writes it, or from an SSH key; raises InputError without quoting it."""
-    try:
-        content = file.read_text()
-    except (OSError, UnicodeDecodeError) as error:
-        raise InputError(f"the identity file {file} can't be read: {error}") from error
+    lines = read_lines(file, "--identity")
+    content = "".join(f"{line}\n" for line in lines)
+    problem = "has no private key: it needs a line AGE-SECRET-KEY-1…, as age-keygen writes it"
     try:
         if "PRIVATE KEY-----" in content:
+            problem = "has no private key that age can use: it must be SSH's Ed25519 or RSA, without a passphrase"
             return [pyrage.ssh.Identity.from_buffer(content.encode())]
-        lines = [line.strip() for line in content.splitlines()]
-        keys = [pyrage.x25519.Identity.from_str(line) for line in lines if line and not line.startswith("#")]
+        if keys := [line for line in lines if line.upper().startswith("AGE-SECRET-KEY-")]:
+            problem = "has a private key that is incomplete or mistyped: copy its line again"
+            return [pyrage.x25519.Identity.from_str(key) for key in keys]
     except pyrage.IdentityError:
-        keys = []
-    if keys:
-        return keys
-    raise InputError(f"{file} has no private key: it needs a line AGE-SECRET-KEY-1…, as age-keygen writes it")
+        pass
+    if content.startswith(("age-encryption.org/", "-----BEGIN AGE")):
+        problem = "has no private key that can be read, because it is encrypted: pipe `age -d` into --identity -"
+    elif content.startswith(("age1", "ssh-")):
+        problem = "has no private key, but a public one: name the file that age-keygen or ssh-keygen wrote"
+    raise InputError(f"{file} {problem}")
 
 
 def _public_keys(identities: Sequence[Any]) -> set[str]:
@@ -128,13 +133,15 @@ def _public_keys(identities: Sequence[Any]) -> set[str]:
 
 
 def _parse_recipient(key: str) -> Any:
-    if key.startswith("AGE-SECRET-KEY-"):
-        raise InputError(
-            "a recipient is a private key, which you should treat as compromised",
-            "pass the public one (age1…) to --recipient",
-            ErrorCode.WRONG_RECIPIENT,
-        )
+    if has_private_key(key):
+        raise private_recipient()
     try:
         return (pyrage.ssh if key.startswith("ssh-") else pyrage.x25519).Recipient.from_str(key)
-    except pyrage.RecipientError as error:
-        raise InputError(f"{key!r} is not a public key of age (age1…) or SSH: {error}") from error
+    except pyrage.RecipientError:
+        # Anything else may be a secret in a form that isn't recognized.
+        shown = repr(key.split(maxsplit=1)[0][:80]) if key.startswith(("age1", "ssh-")) else "a recipient"
+        raise InputError(
+            f"{shown} is not a public key of age (age1…) or SSH (ssh-ed25519 …, ssh-rsa …)",
+            "pass the whole key, and nothing else, to --recipient",
+            ErrorCode.WRONG_RECIPIENT,
+        ) from None

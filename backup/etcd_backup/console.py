@@ -6,10 +6,12 @@ import json
 import sys
 from contextlib import AbstractContextManager, contextmanager
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Self, TextIO
 
-from etcd_backup.errors import BackupError
+from etcd_backup.errors import BackupError, LocalError
+from etcd_backup.private_keys import without_private_keys
 from etcd_operator.agent_api import name_set
+from etcd_operator.agent_api.untrusted import printable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -18,8 +20,10 @@ if TYPE_CHECKING:
 
 _MIB = 1024 * 1024
 
-_LONG = frozenset({"context", "recipients", "deleted", "expired", "leftovers", "unfinishedUploads"})
+_LONG = frozenset({"context", "recipients", "deleted", "expired", "leftovers", "unfinishedUploads", "warnings"})
 """Fields that the result file leaves out."""
+
+_LONGEST_NOTE = 2000
 
 _FEW = 3
 """How many of the `skipped` backups the result file names."""
@@ -38,7 +42,8 @@ class Output(StrEnum):
 class Console(AbstractContextManager["Console"]):
     """Shows one command's result; ends it with the exit code of an expected failure.
 
-    `result_file` gets the result and the error as one line of JSON, for a caller that can't read the output.
+    `result_file` gets the result and the error as one line of JSON, for a caller that can't read the output. Much of
+    what is shown comes from a store, so characters that control a terminal are escaped.
     """
 
     def __init__(self, output: Output, result_file: Path | None = None) -> None:
@@ -52,23 +57,40 @@ class Console(AbstractContextManager["Console"]):
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        if isinstance(error, BackupError):
-            self.note(f"Error: {error}")
-            self._document["error"] = error.to_json()
-        if self._document:
-            self._show_document()
-        if isinstance(error, BackupError):
-            raise SystemExit(error.exit_code)
+        failure = _expected(error)
+        if failure is not None:
+            self.note(f"Error: {failure}")
+            self._document["error"] = {name: _safe(text) for name, text in failure.to_json().items()}
+        try:
+            if self._document:
+                self._show_document()
+        except BrokenPipeError:
+            raise
+        except OSError as lost:
+            self.note(f"Error: the result can't be written: {_expected(lost)}")
+            failure = failure or _expected(lost)
+        if failure is not None:
+            raise SystemExit(failure.exit_code)
 
     def result(self, document: Mapping[str, Any], text: str) -> None:
         """Show the result in the form that was asked for; as JSON at the end, with the error if one follows."""
         self._document |= document
         if self._output is Output.TEXT:
-            sys.stdout.write(f"{text}\n")
+            _write(sys.stdout, _printable_lines(text))
+
+    def report(self, document: Mapping[str, Any], text: str) -> None:
+        """As `result`, for a command whose standard output is data: the text goes to standard error."""
+        self._document |= document
+        self.note(text)
+
+    @property
+    def is_json(self) -> bool:
+        """Whether the result is shown as JSON."""
+        return self._output is Output.JSON
 
     def note(self, text: str) -> None:
         """Show a line that isn't part of the result."""
-        sys.stderr.write(f"{text}\n")
+        _write(sys.stderr, _safe(text))
 
     @contextmanager
     def progress(self, what: str) -> Iterator[Callable[[int, int], None]]:
@@ -87,7 +109,10 @@ class Console(AbstractContextManager["Console"]):
 
     def _show_document(self) -> None:
         if self._output is Output.JSON:
-            sys.stdout.write(json.dumps(self._document, indent=2, ensure_ascii=False) + "\n")
+            text = _printable_lines(json.dumps(self._document, indent=2, ensure_ascii=False))
+            sys.stdout.flush()
+            sys.stdout.buffer.write(f"{text}\n".encode())
+            sys.stdout.buffer.flush()
         if self._result_file is not None:
             # Without what can be long: Kubernetes keeps 12 KiB of the termination messages of all containers of a Pod.
             short = {key: value for key, value in self._document.items() if key not in _LONG}
@@ -96,7 +121,30 @@ class Console(AbstractContextManager["Console"]):
             short |= {key: name_set.encode(short[key]) for key in _SETS & short.keys()}
             if len(skipped := short.get("skipped", ())) > _FEW:
                 short["skipped"] = [*skipped[:_FEW], f"{len(skipped) - _FEW} more"]
-            self._result_file.write_text(json.dumps(short, ensure_ascii=False, separators=(",", ":")))
+            line = printable(json.dumps(short, ensure_ascii=False, separators=(",", ":")))
+            self._result_file.write_bytes(line.encode())
+
+
+def _expected(error: BaseException | None) -> BackupError | None:
+    """Return the failure to report; None for success, a signal or a bug."""
+    if isinstance(error, OSError) and not isinstance(error, BrokenPipeError):  # click ends quietly for that
+        return LocalError(f"{error.filename or 'this machine'}: {error.strerror or error}")
+    if isinstance(error, MemoryError):
+        return LocalError("this machine lacks memory")
+    return error if isinstance(error, BackupError) else None
+
+
+def _safe(text: str) -> str:
+    return printable(without_private_keys(text), _LONGEST_NOTE)
+
+
+def _printable_lines(text: str) -> str:
+    return "\n".join(map(printable, text.split("\n")))
+
+
+def _write(stream: TextIO, text: str) -> None:
+    encoding = stream.encoding or "utf-8"
+    stream.write(f"{text}\n".encode(encoding, "backslashreplace").decode(encoding))
 
 
 def size(count: int) -> str:

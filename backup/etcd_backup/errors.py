@@ -18,7 +18,7 @@ class BackupError(Exception):
 
     def __init__(self, cause: str, remedy: str = "", code: ErrorCode | None = None) -> None:
         super().__init__(f"{cause}: {remedy}" if remedy else cause)
-        self.cause, self.code = cause, code
+        self.cause, self.remedy, self.code = cause, remedy, code
 
     def to_json(self) -> dict[str, str]:
         """Return the error for programs. With a `code`, they can replace the remedy, which names options."""
@@ -45,6 +45,14 @@ class StoreError(BackupError):
 
     exit_code = 4
     reason = ErrorReason.STORE_UNAVAILABLE
+
+
+class RejectedError(StoreError):
+    """The store has rejected this request, and would reject it again."""
+
+
+class ArchivedError(RejectedError):
+    """The object is in an archive, from which the store must restore it first."""
 
 
 class NotFoundError(BackupError):

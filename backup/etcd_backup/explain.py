@@ -10,8 +10,9 @@ from urllib.parse import urlsplit
 
 from botocore.exceptions import ClientError, ConnectTimeoutError, EndpointConnectionError, SSLError
 
-from etcd_backup.errors import StoreError
+from etcd_backup.errors import ArchivedError, RejectedError, StoreError
 from etcd_operator.agent_api.errors import ErrorCode
+from etcd_operator.agent_api.untrusted import printable
 
 if TYPE_CHECKING:
     from etcd_backup.location import Location
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
 _TRANSIENT = frozenset({408, 409, 425, 429, 500, 502, 503, 504})
 # The store got another content than was sent, or waited too long for it: both come with HTTP 400.
 _TRANSIENT_CODES = frozenset({"BadDigest", "IncompleteBody", "RequestTimeout", "XAmzContentSHA256Mismatch"})
+_ARCHIVED = "InvalidObjectState"
+_LONGEST_QUOTE = 600  # AWS names the role, the action, the key and the policy
 
 
 class _Explanation(NamedTuple):
@@ -26,8 +29,8 @@ class _Explanation(NamedTuple):
     remedy: str = ""
     code: ErrorCode | None = None
 
-    def after(self, introduction: str) -> StoreError:
-        return StoreError(f"{introduction}: {self.cause}", self.remedy, self.code)
+    def after(self, introduction: str, kind: type[StoreError] = StoreError) -> StoreError:
+        return kind(f"{introduction}: {self.cause}", self.remedy, self.code)
 
 
 _WRONG_KEY = _Explanation(
@@ -48,6 +51,7 @@ _REFUSALS = {
     ),
     "InvalidAccessKeyId": _WRONG_KEY,
     "XAdminUserNotFound": _WRONG_KEY,  # versitygw
+    "Unauthorized": _WRONG_KEY,  # Cloudflare R2
     "SignatureDoesNotMatch": _Explanation(
         "the secret key doesn't belong to the access key", "check AWS_SECRET_ACCESS_KEY", ErrorCode.WRONG_SECRET_KEY
     ),
@@ -58,10 +62,9 @@ _REFUSALS = {
     "RequestTimeTooSkewed": _Explanation("this machine's clock differs too much from the store's", "set it right"),
     "AuthorizationHeaderMalformed": _Explanation(_OTHER_REGION, "correct --s3-region", ErrorCode.WRONG_REGION),
     "PermanentRedirect": _Explanation(_OTHER_REGION, "correct --s3-region or --s3-endpoint", ErrorCode.WRONG_REGION),
-    "AccessDenied": _Explanation(
-        "the credentials don't allow this", "see the permissions in docs/reference/etcd-backup.md"
-    ),
+    _ARCHIVED: _Explanation("the object is archived", "restore it in the store first, as `s3api restore-object` does"),
 }
+_DENIED = _Explanation("the credentials don't allow this", "see the permissions in docs/reference/etcd-backup.md")
 # What OpenSSL says, in this order.
 _TLS = {
     "has expired": _Explanation("its certificate has expired, or this machine's clock is wrong"),
@@ -80,14 +83,18 @@ _TLS = {
 
 def code_of(error: ClientError) -> str:
     """S3's name of the error."""
-    code: str = error.response.get("Error", {}).get("Code", "")
-    return code
+    return str(error.response.get("Error", {}).get("Code") or "")
 
 
 def status_of(error: ClientError) -> int:
     """The HTTP status."""
     status: int = error.response.get("ResponseMetadata", {}).get("HTTPStatusCode", 0)
     return status
+
+
+def is_denied(error: ClientError) -> bool:
+    """Whether the store knows the credentials, as far as it says, but doesn't allow the request."""
+    return status_of(error) == HTTPStatus.FORBIDDEN and code_of(error) in ("AccessDenied", "403")
 
 
 def may_pass(error: Exception) -> bool:
@@ -100,17 +107,23 @@ def may_pass(error: Exception) -> bool:
 def refusal(location: Location, operation: str, error: ClientError) -> StoreError:
     """The error for a request that the store has refused."""
     code, status = code_of(error), status_of(error)
-    text = f"{code} {error.response.get('Error', {}).get('Message', '')}".strip()
+    text = _quote(error)
     if error.operation_name.startswith("AssumeRole"):
         return StoreError(
             f"{location}: the role {os.environ.get('AWS_ROLE_ARN')} was refused ({text}). Check AWS_ROLE_ARN, and that "
             "the role's trust policy allows the owner of the token in AWS_WEB_IDENTITY_TOKEN_FILE"
         )
-    explanation = _REFUSALS.get(code, _Explanation(text))
-    if code.isdecimal():  # an answer without S3's XML
-        other = _Explanation(text, "check that --s3-endpoint is an S3 store", ErrorCode.WRONG_ENDPOINT)
-        explanation = _REFUSALS["AccessDenied"] if status == HTTPStatus.FORBIDDEN else other
-    return explanation.after(f"{location} refused {_action(operation)} (HTTP {status})")
+    kind = ArchivedError if code == _ARCHIVED else StoreError if may_pass(error) else RejectedError
+    refused = f"{location} refused {_action(operation)}"
+    if code in _REFUSALS:
+        return _REFUSALS[code].after(f"{refused} (HTTP {status}, {text})", kind)
+    if is_denied(error):
+        explanation = _DENIED._replace(cause=f"{_DENIED.cause} ({text})")
+    elif code.isdecimal():  # an answer without S3's XML
+        explanation = _Explanation(text, "check that --s3-endpoint is an S3 store", ErrorCode.WRONG_ENDPOINT)
+    else:
+        explanation = _Explanation(text)
+    return explanation.after(f"{refused} (HTTP {status})", kind)
 
 
 def silence(location: Location, operation: str, error: Exception) -> StoreError:
@@ -126,10 +139,21 @@ def silence(location: Location, operation: str, error: Exception) -> StoreError:
         remedy, code = _remedy_for(address, location)
         return StoreError(f"{location}: {address} can't be reached", f"{remedy}, and the network", code)
     return StoreError(
-        f"{location} gave no complete answer to {_action(operation)}: {str(error).rstrip('.')}",
+        f"{location} gave no complete answer to {_action(operation)}: "
+        f"{printable(str(error).rstrip('.'), _LONGEST_QUOTE)}",
         "try again; if it never answers, check --s3-endpoint",
         ErrorCode.WRONG_ENDPOINT,
     )
+
+
+def _quote(error: ClientError) -> str:
+    """The store's own words, which may be all that names the cause, such as a KMS key. Google has them in `Details`."""
+    fields = error.response.get("Error", {})
+    text = " ".join(str(fields[name]) for name in ("Code", "Message", "Details") if fields.get(name))
+    for name in ("AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"):
+        if secret := os.environ.get(name):
+            text = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", f"({name})", text)
+    return printable(" ".join(text.split()), _LONGEST_QUOTE)
 
 
 def _remedy_for(address: str, location: Location) -> tuple[str, ErrorCode | None]:

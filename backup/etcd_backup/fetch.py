@@ -67,6 +67,22 @@ def fetch(
     return contents
 
 
+def fetch_for_test(
+    store: Store,
+    manifest: Manifest,
+    target: Path,
+    identities: Sequence[Any],
+    *,
+    timeout: float,
+    progress: Callable[[int, int], None],
+) -> Contents:
+    """As `fetch`, but raises DamagedError only if a second download is damaged, too: the network may be the cause."""
+    deadline = time.monotonic() + timeout
+    with suppress(DamagedError):
+        return fetch(store, manifest, target, identities, timeout=timeout, progress=progress)
+    return fetch(store, manifest, target, identities, timeout=deadline - time.monotonic(), progress=progress)
+
+
 def fetch_file(
     store: Store, found: StoredObject, target: Path, *, timeout: float, progress: Callable[[int, int], None]
 ) -> Contents:
@@ -90,7 +106,7 @@ class _Expected:
 def new_file(target: Path, size: int) -> Iterator[Any]:
     """Yield a new file that becomes `target` unless the block raises."""
     folder = target.absolute().parent
-    with _local_errors(target):
+    with local_errors(target):
         if shutil.disk_usage(folder).free < size:
             raise OSError(errno.ENOSPC, f"{size} bytes are needed")
         descriptor, name = tempfile.mkstemp(dir=folder, prefix=f".{target.name}.")  # readable by its owner only
@@ -98,7 +114,7 @@ def new_file(target: Path, size: int) -> Iterator[Any]:
     try:
         with os.fdopen(descriptor, "w+b") as file:
             yield file
-            with _local_errors(target):
+            with local_errors(target):
                 file.flush()  # fsync would take as long as all the rest; the store has the original
                 unfinished.rename(target)
     finally:
@@ -127,6 +143,8 @@ def _check(source: Pipe[bytes], sink: Pipe[bytes], expected: _Expected, progress
     """Hand on a snapshot, and end the stream only if it is complete and the one that is expected."""
     whole = HashCheck()
     for block in source:
+        if whole.size + len(block) > expected.size:
+            raise DamagedError(f"the snapshot is larger than the {expected.size} bytes that were saved")
         sink.put(block)
         whole.feed(block)
         progress(whole.size, expected.size)
@@ -138,14 +156,15 @@ def _check(source: Pipe[bytes], sink: Pipe[bytes], expected: _Expected, progress
 
 def write_blocks(blocks: Pipe[bytes], file: Any) -> None:
     """Write a stream to a file; raises LocalError if that fails."""
-    with _local_errors(file.name):
+    with local_errors("the snapshot"):
         for block in blocks:
             file.write(block)
         file.flush()
 
 
 @contextmanager
-def _local_errors(target: Path | str) -> Iterator[None]:
+def local_errors(target: Path | str) -> Iterator[None]:
+    """Turn a failure to write `target` into LocalError."""
     try:
         yield
     except OSError as error:

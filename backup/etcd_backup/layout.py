@@ -15,6 +15,7 @@ EXPIRED = "expired"
 _SEGMENT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
 _SNAPSHOT = re.compile(r"snapshot-[0-9a-f]+\.db\.zst(\.age)?")
 _UID_AND_NAME = 2
+_LONGEST_KEY = 1024
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -47,6 +48,17 @@ def checked_path(text: str, *, what: str) -> str:
     )
 
 
+def checked_key(text: str) -> str:
+    """Return `text`, the path of a backup or of a file that another tool has named; raises InputError otherwise."""
+    parts = text.split("/")
+    if text.isprintable() and len(text.encode()) <= _LONGEST_KEY and not {"", ".", ".."} & set(parts):
+        return text
+    raise InputError(
+        f"the path {text[:_LONGEST_KEY]!r} can't be used: write it relative to --store, such as shop/orders or "
+        "imports/snapshot.db, without empty parts, '.' and '..'"
+    )
+
+
 def checked_segment(text: str, *, what: str) -> str:
     """Return `text`, one part of a path; raises InputError naming `what` otherwise."""
     if "/" in text:
@@ -57,7 +69,7 @@ def checked_segment(text: str, *, what: str) -> str:
 def split_key(key: str) -> tuple[BackupPath, str] | None:
     """Return the backup and the file to which a key (relative to the prefix) belongs; None for a foreign object."""
     *folder, file = key.split("/")
-    if len(folder) <= _UID_AND_NAME or not (file in (MANIFEST, RESTORE_TEST, EXPIRED) or _SNAPSHOT.fullmatch(file)):
+    if len(folder) <= _UID_AND_NAME or not (file in (MANIFEST, RESTORE_TEST, EXPIRED) or is_data_file(file)):
         return None
     if not all(_SEGMENT.fullmatch(segment) for segment in folder):
         return None
@@ -68,6 +80,11 @@ def split_key(key: str) -> tuple[BackupPath, str] | None:
 def snapshot_file(attempt: str, *, encrypted: bool) -> str:
     """The name of a data object. Each attempt has its own, so none overwrites the data of another."""
     return f"snapshot-{attempt}.db.zst{'.age' if encrypted else ''}"
+
+
+def is_data_file(file: str) -> bool:
+    """Whether `snapshot_file` can have returned this name."""
+    return _SNAPSHOT.fullmatch(file) is not None
 
 
 def is_encrypted(file: str) -> bool:

@@ -3,17 +3,31 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from etcd_backup.errors import DamagedError
-from etcd_backup.layout import BackupPath
+from etcd_backup.layout import BackupPath, is_data_file
+from etcd_operator.agent_api.untrusted import Limits, load_json, printable
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 FORMAT = 1
+
+LIMITS = Limits(size=4 * 1024 * 1024, depth=100, tokens=200_000)
+"""For both files. Only `context` can be large."""
+
+YEARS = range(1970, 9999)
+"""The years of valid times. Calculations with others can overflow."""
+
+_LONGEST_TEXT = 16 * 1024  # an RSA recipient has up to 3 KiB
+_LONGEST_QUOTE = 300
+_LARGEST_NUMBER = 2**62
+_LONGEST_DURATION = 10**9
+_VERSION = re.compile(r"[0-9]{1,4}\.[0-9]{1,4}\.[0-9]{1,4}([-+][0-9A-Za-z.+-]{1,64})?")
 
 _T = TypeVar("_T")
 
@@ -143,7 +157,7 @@ class RestoreTest:
 
 def encode(document: Manifest | RestoreTest) -> bytes:
     """The file's content: the same document gives the same bytes."""
-    return (json.dumps(document.to_json(), indent=2, ensure_ascii=False) + "\n").encode()
+    return (json.dumps(document.to_json(), indent=2, ensure_ascii=False) + "\n").encode(errors="backslashreplace")
 
 
 def read_manifest(content: bytes, path: BackupPath) -> Manifest:
@@ -156,12 +170,17 @@ def read_manifest(content: bytes, path: BackupPath) -> Manifest:
     retention, lineage = document.child("retention"), document.child("lineage")
     found = BackupPath(document.get("cluster", str), document.get("clusterUID", str), document.get("name", str))
     if found != path:
-        raise DamagedError(f"the manifest of {path} describes {found}: objects were moved or exchanged")
+        other = printable(str(found), _LONGEST_QUOTE)
+        raise DamagedError(f"the manifest of {path} describes {other}: objects were moved or exchanged")
+    if not is_data_file(data.get("file", str)):
+        raise data.invalid("file")
+    if not _VERSION.fullmatch(etcd.get("version", str)):
+        raise etcd.invalid("version")
     expires = retention.optional("expiresAt", str)
     return Manifest(
         path=path,
         created=document.time("createdAt"),
-        seconds=float(document.get("durationSeconds", int, float)),
+        seconds=document.seconds("durationSeconds"),
         snapshot=Snapshot(snapshot.get("sizeBytes", int), snapshot.get("sha256", str), snapshot.get("revision", int)),
         data=DataObject(
             data.get("file", str), data.get("sizeBytes", int), data.get("sha256", str), data.optional("versionID", str)
@@ -186,17 +205,23 @@ def read_restore_test(content: bytes, path: BackupPath) -> RestoreTest:
     return RestoreTest(
         sha256=document.get("sha256", str),
         passed=document.get("passed", bool),
-        message=document.get("message", str),
+        message=printable(str(document.fields.get("message", "")), _LONGEST_TEXT),
         tested=document.time("testedAt"),
         etcd_version=document.get("etcdVersion", str),
         keys=document.get("keys", int),
-        restore_seconds=float(document.get("restoreSeconds", int, float)),
+        restore_seconds=document.seconds("restoreSeconds"),
     )
 
 
 def write_time(time: datetime) -> str:
     """Return a time in the form of the manifest."""
     return time.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+def _is_in_range(value: object) -> bool:
+    if isinstance(value, int | float):
+        return 0 <= value <= _LARGEST_NUMBER
+    return not isinstance(value, str) or len(value) <= _LONGEST_TEXT
 
 
 @dataclass(frozen=True, slots=True)
@@ -209,22 +234,31 @@ class _Reader:
     @classmethod
     def parse(cls, content: bytes, what: str) -> _Reader:
         try:
-            fields = json.loads(content)
-        except ValueError:
-            raise DamagedError(f"{what} is not valid JSON") from None
+            fields = load_json(content, LIMITS)
+        except ValueError as error:
+            raise DamagedError(f"{what} {error}") from None
         if not isinstance(fields, dict):
             raise DamagedError(f"{what} is not a JSON object")
         version = fields.get("formatVersion")
         if version != FORMAT:
-            raise DamagedError(f"{what} has format {version!r}, this program reads {FORMAT}: use a newer etcd-backup")
+            found = printable(repr(version), _LONGEST_QUOTE)
+            raise DamagedError(f"{what} has format {found}, this program reads {FORMAT}: use a newer etcd-backup")
         return cls(fields, what)
 
     def get(self, name: str, *types: type[Any]) -> Any:
         """The field's value, of one of `types`; a bool is not a number."""
         value = self.fields.get(name)
-        if isinstance(value, types) and (bool in types or not isinstance(value, bool)):
+        if isinstance(value, types) and (bool in types or not isinstance(value, bool)) and _is_in_range(value):
             return value
-        raise DamagedError(f"{self.what} has no valid {name!r}")
+        raise self.invalid(name)
+
+    def invalid(self, name: str) -> DamagedError:
+        return DamagedError(f"{self.what} has no valid {name!r}")
+
+    def seconds(self, name: str) -> float:
+        if (value := float(self.get(name, int, float))) > _LONGEST_DURATION:
+            raise self.invalid(name)
+        return value
 
     def optional(self, name: str, kind: type[_T]) -> _T | None:
         value: _T | None = None if self.fields.get(name) is None else self.get(name, kind)
@@ -232,16 +266,19 @@ class _Reader:
 
     def strings(self, name: str) -> tuple[str, ...]:
         values = self.get(name, list)
-        if all(isinstance(value, str) for value in values):
+        if all(isinstance(value, str) and _is_in_range(value) for value in values):
             return tuple(values)
-        raise DamagedError(f"{self.what} has no valid {name!r}")
+        raise self.invalid(name)
 
     def time(self, name: str) -> datetime:
         text = self.get(name, str)
         try:
-            return datetime.strptime(text, "%Y-%m-%dT%H:%M:%SZ").replace(tzinfo=UTC)
+            found = datetime.strptime(text, "%Y-%m-%dT%H:%M:%SZ").replace(tzinfo=UTC)
         except ValueError:
-            raise DamagedError(f"{self.what} has no valid {name!r}") from None
+            raise self.invalid(name) from None
+        if found.year not in YEARS:
+            raise self.invalid(name)
+        return found
 
     def child(self, name: str) -> _Reader:
         return _Reader(self.get(name, dict), self.what)

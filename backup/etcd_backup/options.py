@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import ssl
 from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -13,7 +12,10 @@ from urllib.parse import urlsplit
 from etcd_backup.errors import InputError
 from etcd_backup.layout import checked_path
 from etcd_backup.location import Location
-from etcd_operator.agent_api.errors import ErrorCode
+from etcd_backup.manifest import LIMITS
+from etcd_backup.pem import read_pem, store_ca
+from etcd_backup.text_file import read_lines, read_text
+from etcd_operator.agent_api.untrusted import Limits, load_json
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -26,6 +28,8 @@ _PATH = re.compile(r"(/[A-Za-z0-9._-]+)*/?")
 _NO_PATH = re.compile("/?")
 _REGION = re.compile(r"[A-Za-z0-9-]{1,63}")
 _BUCKET = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{1,254}")
+_LONGEST_DURATION = 7000 * 365 * _UNITS["d"]  # times end with the year 9999
+_CONTEXT = Limits(*(limit * 3 // 4 for limit in LIMITS))  # the manifest needs the rest
 
 
 def duration(text: str) -> timedelta:
@@ -35,6 +39,8 @@ def duration(text: str) -> timedelta:
         seconds := sum(int(number) * _UNITS[unit] for number, unit in parts)
     ):
         raise InputError(f"{text!r} is not a duration: use a value such as 90s, 1h30m or 4w")
+    if seconds > _LONGEST_DURATION:
+        raise InputError(f"{text!r} is too long: use a value such as 90s, 1h30m or 4w, or --keep forever")
     return timedelta(seconds=seconds)
 
 
@@ -59,7 +65,7 @@ def location(
     """The store at "s3://bucket/prefix"."""
     if "@" in store:
         raise InputError("--store must not contain credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-    url = urlsplit(store)
+    url = urlsplit(store if store.isascii() and not {"[", "]"} & set(store) else "")  # it raises for those
     if url.scheme != "s3" or not _BUCKET.fullmatch(url.netloc) or url.query or url.fragment:
         raise InputError(f"--store {store!r} is not a store: use s3://BUCKET or s3://BUCKET/PREFIX")
     prefix = url.path.strip("/")
@@ -67,15 +73,13 @@ def location(
         _check_url(endpoint, path=_PATH, option="--s3-endpoint", example="https://s3.example.com")
     if region is not None and not _REGION.fullmatch(region):
         raise InputError(f"--s3-region {region!r} is not a region: use a value such as eu-west-1")
-    if ca_file is not None:
-        _check_ca(ca_file)
     return Location(
         bucket=url.netloc,
         prefix=checked_path(prefix, what="the prefix") if prefix else "",
         endpoint_url=endpoint,
         region=region,
         path_style=path_style,
-        ca_file=None if ca_file is None else str(ca_file),
+        ca_file=None if ca_file is None else store_ca(ca_file),
     )
 
 
@@ -109,20 +113,18 @@ def access(
         raise InputError("--endpoints names no member of etcd: use a value such as https://10.0.0.7:2379")
     return Access(
         endpoints=tuple(dict.fromkeys(urls)),
-        ca=_read(ca, "--cacert"),
-        certificate=_read(certificate, "--cert"),
-        key=_read(key, "--key"),
+        ca=None if ca is None else read_pem(ca, "--cacert"),
+        certificate=None if certificate is None else read_pem(certificate, "--cert"),
+        key=None if key is None else read_pem(key, "--key"),
         user=user,
-        password=None
-        if password_file is None
-        else (_read(password_file, "--password-file") or b"").decode().strip("\r\n"),
+        password=None if password_file is None else read_text(password_file, "--password-file").strip("\r\n"),
     )
 
 
 def recipients(keys: Sequence[str], files: Sequence[Path]) -> tuple[str, ...]:
     """Public keys from options and from files with one key a line, as `age -R` reads them."""
-    lines = [line.strip() for file in files for line in (_read(file, "--recipients-file") or b"").decode().splitlines()]
-    found = tuple(dict.fromkeys([*keys, *(line for line in lines if line and not line.startswith("#"))]))
+    lines = [line for file in files for line in read_lines(file, "--recipients-file")]
+    found = tuple(dict.fromkeys([*(key.strip().removeprefix("\ufeff") for key in keys), *lines]))
     if files and not found:
         raise InputError("--recipients-file names no key, so the backup would not be encrypted")
     return found
@@ -133,13 +135,16 @@ def context(text: str | None) -> dict[str, Any]:
     if text is None:
         return {}
     file = None if text.startswith("{") else Path(text)
-    content = text if file is None else (_read(file, "--context") or b"")
+    content = text if file is None else read_text(file, "--context")
+    what = f"--context {file}" if file else "--context"
     try:
-        value = json.loads(content)
+        value = load_json(content, _CONTEXT)
+        stored = json.dumps(value, indent=2, ensure_ascii=False).encode(errors="backslashreplace")
+        load_json(stored, _CONTEXT)
     except ValueError as error:
-        raise InputError(f"--context {file or text} is not JSON: {error}") from error
+        raise InputError(f"{what} {error}") from error
     if not isinstance(value, dict):
-        raise InputError(f"--context {file} must be a JSON object")
+        raise InputError(f"{what} must be a JSON object")
     return value
 
 
@@ -149,18 +154,3 @@ def _check_url(url: str, *, path: re.Pattern[str], option: str, example: str) ->
     address = _ADDRESS.match(url)
     if address is None or not path.fullmatch(url, address.end()):
         raise InputError(f"{option} {url!r} is not an address: use a value such as {example}")
-
-
-def _check_ca(file: Path) -> None:
-    try:
-        ssl.create_default_context(cafile=file)
-    except OSError as error:  # SSLError is one
-        cause = f"the store's CA {file} can't be used: it must be a file with certificates in PEM form"
-        raise InputError(cause, "correct --s3-ca", ErrorCode.WRONG_STORE_CA) from error
-
-
-def _read(file: Path | None, option: str) -> bytes | None:
-    try:
-        return None if file is None else file.read_bytes()
-    except OSError as error:
-        raise InputError(f"{option} {file} can't be read: {error.strerror}") from error

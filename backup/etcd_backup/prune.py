@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_backup.catalog import Backup, State, not_replaced, read_catalog
-from etcd_backup.errors import DamagedError, NotFoundError, RefusedError
+from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, RejectedError, StoreError
 from etcd_backup.layout import EXPIRED, MANIFEST, RESTORE_TEST, BackupPath, split_key
 from etcd_backup.manifest import read_manifest
 from etcd_backup.retention import Policy, expired
@@ -29,6 +29,7 @@ class Pruned:
     """What was deleted, or with a dry run would be: backups, other objects by key, and unfinished uploads by key.
 
     `expired` are backups that will be deleted later. `kept` are the names of those that stay, newest first.
+    `warnings` say what was left alone because the store doesn't show it.
     """
 
     backups: tuple[BackupPath, ...]
@@ -36,6 +37,7 @@ class Pruned:
     leftovers: tuple[str, ...]
     uploads: tuple[str, ...]
     kept: tuple[str, ...]
+    warnings: tuple[str, ...] = ()
 
 
 def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths: Collection[str] = ()) -> Pruned:
@@ -54,6 +56,8 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
     if len(clusters) > 1 or not f"{clusters[0]}/".startswith(f"{path}/"):
         raise RefusedError(f"{path} is not exactly one cluster: name one of {', '.join(clusters)}")
     unneeded = [backup for backup in expired(backups, policy, listing.time) if str(backup) not in keep_paths]
+    unreadable = {backup.path for backup in backups if backup.unreadable}  # each may be the newest verified one
+    unneeded = [backup for backup in unneeded if backup not in unreadable]
     marked = {
         found[0]: item.modified
         for item in listing.objects
@@ -62,7 +66,14 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
     to_delete = [backup for backup in unneeded if backup in marked and listing.time - marked[backup] > _GRACE]
     leftovers = [key for key in _leftovers(backups, listing) if not _is_needed(store, key)]
     leftovers += [backup.key(EXPIRED) for backup in marked if backup not in unneeded]
-    unfinished = [upload for upload in store.uploads(f"{path}/") if split_key(upload[0])]
+    warnings = [
+        f"{each.path} stays, because it can't be read: {each.unreadable}" for each in backups if each.unreadable
+    ]
+    try:
+        unfinished = [upload for upload in store.uploads(f"{path}/") if split_key(upload[0])]
+    except RejectedError as error:  # this permission is for the whole bucket, so not every user gets it
+        unfinished = []
+        warnings.append(f"unfinished uploads stay: {error}")
     uploads = [upload for upload in unfinished if listing.time - upload[2] > _UNFINISHED]
     if not dry_run:
         for backup in to_delete:
@@ -82,13 +93,14 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
         leftovers=tuple(leftovers),
         uploads=tuple(key for key, _, _ in uploads),
         kept=tuple(backup.path.name for backup in backups if backup.path not in unneeded),
+        warnings=tuple(warnings),
     )
 
 
 def delete(store: Store, path: str, *, force: bool) -> Backup:
     """Delete exactly one backup, data included; returns what it was.
 
-    Raises RefusedError for the newest verified backup of its cluster, unless `force` is true.
+    Raises RefusedError for the newest verified backup of its cluster, or one that may be it, unless `force` is true.
     """
     backups, listing = read_catalog(store, path.rpartition("/")[0])
     backup = next((backup for backup in backups if str(backup.path) == path), None)
@@ -99,6 +111,13 @@ def delete(store: Store, path: str, *, force: bool) -> Backup:
     if verified and backup is verified[0] and not force:
         raise RefusedError(
             f"{path} is the newest backup that was restored successfully: verify a newer one, or add --force"
+        )
+    tested = any(item.key == backup.path.key(RESTORE_TEST) for item in listing.objects)
+    superseded = bool(verified) and not backup.may_be_newer_than(verified[0])
+    if backup.unreadable is not None and tested and not superseded and not force:
+        raise RefusedError(
+            f"{path} can't be read, and may be the newest backup that was restored successfully: verify a newer one, "
+            "or add --force"
         )
     store.delete(backup.path.key(MANIFEST))
     for item in listing.objects:
@@ -126,10 +145,10 @@ def _leftovers(backups: Sequence[Backup], listing: Listing) -> list[str]:
 def _is_needed(store: Store, key: str) -> bool:
     """Ask for the manifest itself: a listing may miss one, and data is deleted on positive evidence only."""
     path, file = split_key(key) or (None, "")
-    content = None if path is None else store.get(path.key(MANIFEST))
-    if content is None or path is None:
-        return False
     try:
+        content = None if path is None else store.get(path.key(MANIFEST))
+        if content is None or path is None:
+            return False
         return file in (RESTORE_TEST, EXPIRED, read_manifest(content, path).data.file)
-    except DamagedError:
+    except (DamagedError, StoreError):
         return True

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import subprocess
 import tempfile
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -19,8 +20,10 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from etcd_backup.errors import DamagedError, EtcdError, LocalError
-from etcd_backup.etcd import Access, find_members
+from etcd_backup.etcd import Access, count_keys, find_members, snapshot_at
+from etcd_backup.pipeline import Pipeline
 from etcd_operator.agent_api import restored
+from etcd_operator.agent_api.untrusted import printable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -28,8 +31,14 @@ if TYPE_CHECKING:
     from etcd_backup.etcd import Member
 
 _STOP = 10.0
+_EXIT = 2.0
 _POLL = 0.1
 _LOG_LINES = 3
+_LOG_BYTES = 1024 * 1024
+_LONGEST_QUOTE = 600
+_LONGEST_WAIT = 7 * 24 * 3600.0  # `subprocess` can't wait for more than 24 days
+_CAUSE = re.compile(r'^(panic|fatal error|Error): |"level":"(panic|fatal)"')
+_OPTIONS = "name etcd's programs with --etcd and --etcdutl"
 _LONGEST_SOCKET = 100  # Linux takes 107 bytes
 
 
@@ -37,8 +46,8 @@ _LONGEST_SOCKET = 100  # Linux takes 107 bytes
 class Programs:
     """etcd's own programs, and until when they may run, on the monotonic clock.
 
-    Their failures are DamagedError, since only the data can be the cause, except for LocalError: the program can't be
-    run, was killed, ran out of space, or took too long.
+    A failure is LocalError if a program can't be run, was killed, lacked something of this machine, or took too long.
+    Any other is DamagedError, which counts against the data only after `confirm_damage`.
     """
 
     etcd: str
@@ -46,71 +55,105 @@ class Programs:
     deadline: float
 
     def check_version(self, needed: str) -> str:
-        """Return the version of etcd; raises LocalError if its minor version is older than that of `needed`."""
-        found = re.search(r"(\d+)\.(\d+)\.\d+", self._run([self.etcd, "--version"]))
-        if found is None:
-            raise LocalError(f"{self.etcd} isn't etcd: its --version names none")
-        if [int(found[1]), int(found[2])] < [int(part) for part in needed.split(".")[:2]]:
-            raise LocalError(
-                f"{self.etcd} is version {found[0]}, but the backup comes from {needed}: "
-                "name programs of that minor version or a newer one with --etcd and --etcdutl"
-            )
-        return found[0]
+        """Return the version of etcd; raises LocalError if a program's minor version is older than that of `needed`."""
+        version = self._version(self.etcd, "--version", "etcd")
+        for program, found in ((self.etcd, version), (self.etcdutl, self._version(self.etcdutl, "version", "etcdutl"))):
+            if _minor(found) < _minor(needed):
+                raise LocalError(
+                    f"{program} is version {found}, but the backup comes from {needed}: "
+                    "name programs of that minor version or a newer one with --etcd and --etcdutl"
+                )
+        return version
 
     def restore(self, snapshot: Path, data: Path) -> None:
         """Make a data directory of a snapshot, as a cluster of one member. This checks its hash again."""
-        self._run([self.etcdutl, *restored.restore_arguments(str(snapshot), str(data))])
+        self._run(self.etcdutl, restored.restore_arguments(str(snapshot), str(data)))
+        if not (data / "member/snap/db").exists():
+            raise LocalError(f"{self.etcdutl} has restored nothing", _OPTIONS)
+
+    def confirm_damage(self, failure: DamagedError, needed: str, folder: Path) -> None:
+        """Raise LocalError unless only the data of etcd `needed` can have caused `failure`.
+
+        For that, the programs must be of the same minor version, and must restore a new database in `folder`.
+        """
+        versions = (self._version(self.etcd, "--version", "etcd"), self._version(self.etcdutl, "version", "etcdutl"))
+        if any(_minor(version) != _minor(needed) for version in versions):
+            remedy = f"to see whether the backup is the cause, test it with --etcd and --etcdutl of version {needed}"
+            raise LocalError(str(failure), remedy) from failure
+        snapshot = folder / "control.db"
+        try:
+            with self.serving(folder / "new") as (access, member):
+                pipeline = Pipeline(stall=_LONGEST_WAIT, deadline=self.deadline)
+                snapshot.write_bytes(b"".join(block for block, _ in snapshot_at(access, member.endpoint, pipeline)))
+            self.restore(snapshot, folder / "control")
+            with self.serving(folder / "control") as (access, member):
+                count_keys(access, member.endpoint, within=self._seconds_left())
+        except (DamagedError, EtcdError) as error:
+            cause = f"even a new database can't be restored here, so this says nothing about the backup ({error})"
+            raise LocalError(cause, "check --etcd, --etcdutl and --folder") from error
 
     @contextmanager
-    def serving(self, data: Path) -> Iterator[Access]:
-        """Run etcd on a data directory; yields how to reach it as soon as it serves."""
+    def serving(self, data: Path) -> Iterator[tuple[Access, Member]]:
+        """Run etcd on a data directory; yields how to reach it, and the member, as soon as it serves."""
         with tempfile.TemporaryDirectory(prefix="etcd-backup-") as name:
-            private = Path(name)
-            if len(f"{name}/client") > _LONGEST_SOCKET:
+            private = Path(name).absolute()
+            if len(os.fsencode(private / "client")) > _LONGEST_SOCKET:
                 raise LocalError(f"{private} is too long a path for a socket: set TMPDIR to a shorter one")
             write_certificate(private)
             access = access_to(private)
             log = private / "log"
-            with log.open("wb") as output:
+            with log.open("wb") as output, _started(self.etcd):
                 process = subprocess.Popen(  # noqa: S603 - the program that the user names
-                    [self.etcd, *restored.serve_arguments(str(data), name)],
+                    [_found(self.etcd), *restored.serve_arguments(str(data.absolute()), str(private))],
                     cwd=private,
                     env=_environment(),
                     stdout=output,
                     stderr=subprocess.STDOUT,
                 )
+
+            def check() -> None:
+                if process.poll() is not None:
+                    raise _failure(self.etcd, process.returncode, _end_of(log))
+
             try:
-                self._await_start(process, access, log)
-                yield access
-            except DamagedError as error:
-                if process.poll() is not None:  # it may have been killed, which says nothing about the data
-                    raise _failure(self.etcd, process.returncode, log.read_text()) from error
+                yield access, await_etcd(access, self.deadline, check)
+            except DamagedError:
+                with suppress(subprocess.TimeoutExpired):  # its connections end before its exit code is known
+                    process.wait(_EXIT)
+                check()  # it may have been killed, which says nothing about the data
                 raise
             finally:
                 _stop(process)
 
-    def _await_start(self, process: subprocess.Popen[bytes], access: Access, log: Path) -> None:
-        def check() -> None:
-            if process.poll() is not None:
-                raise _failure(self.etcd, process.returncode, log.read_text())
-
-        await_etcd(access, self.deadline, check)
-
-    def _run(self, command: Sequence[str]) -> str:
-        """Run a program to its end; returns what it printed."""
-        within = max(0.0, self.deadline - time.monotonic())
+    def _version(self, program: str, argument: str, name: str) -> str:
         try:
-            done = subprocess.run(  # noqa: S603 - as above
-                command, env=_environment(), capture_output=True, text=True, check=False, timeout=within
-            )
+            found = re.search(r"^etcd\w* [Vv]ersion: (\d+\.\d+\.\d+)", self._run(program, [argument]), re.MULTILINE)
+        except DamagedError:
+            found = None
+        if found is None:
+            raise LocalError(f"{program} isn't {name}: its `{argument}` names no version of it", _OPTIONS)
+        return found[1]
+
+    def _seconds_left(self) -> float:
+        return min(max(0.0, self.deadline - time.monotonic()), _LONGEST_WAIT)
+
+    def _run(self, program: str, arguments: Sequence[str]) -> str:
+        """Run a program to its end; returns what it printed."""
+        try:
+            with _started(program):
+                done = subprocess.run(  # noqa: S603 - as above
+                    [_found(program), *arguments],
+                    env=_environment(),
+                    stdin=subprocess.DEVNULL,
+                    capture_output=True,
+                    errors="replace",
+                    check=False,
+                    timeout=self._seconds_left(),
+                )
         except subprocess.TimeoutExpired as error:
-            raise LocalError(f"{command[0]} was not done within --timeout") from error
-        except OSError as error:
-            raise LocalError(
-                f"{command[0]} can't be run: {error.strerror}. Name etcd's programs with --etcd and --etcdutl"
-            ) from error
+            raise LocalError(f"{program} was not done within --timeout") from error
         if done.returncode:
-            raise _failure(command[0], done.returncode, done.stdout + done.stderr)
+            raise _failure(program, done.returncode, done.stdout + done.stderr)
         return done.stdout
 
 
@@ -153,12 +196,38 @@ def _stop(process: subprocess.Popen[bytes]) -> None:
         process.wait()
 
 
+def _found(program: str) -> str:
+    """The absolute path of a program, because etcd runs in another folder."""
+    found = shutil.which(program)
+    return program if found is None else str(Path(found).absolute())
+
+
+@contextmanager
+def _started(program: str) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise LocalError(f"{program} can't be run: {error.strerror}", _OPTIONS) from error
+
+
+def _minor(version: str) -> list[int]:
+    return [int(part) for part in version.split(".")[:2]]
+
+
+def _end_of(log: Path) -> str:
+    with log.open("rb") as file:
+        file.seek(max(0, log.stat().st_size - _LOG_BYTES))
+        return file.read().decode(errors="replace")
+
+
 def _failure(program: str, exit_code: int, output: str) -> LocalError | DamagedError:
-    """The error for a program that failed. A signal (for lack of memory) or a full disk says nothing about the data."""
-    last = " | ".join(output.strip().splitlines()[-_LOG_LINES:])
-    if exit_code < 0 or "no space left on device" in output:
-        return LocalError(f"{program} lacked memory or disk space, or was killed: {last}")
-    return DamagedError(f"{program} failed on the restored data: {last}")
+    """The error for a program that has ended, with the line that says why, or else its last lines."""
+    lines = output.strip().splitlines()
+    said = printable(next(filter(_CAUSE.search, lines), " | ".join(lines[-_LOG_LINES:])), _LONGEST_QUOTE)
+    if not restored.may_be_damage(exit_code, output):
+        cause = f"{program} was killed, lacked memory, space or a permission, or is the wrong program"
+        return LocalError(f"{cause} (exit code {exit_code}): {said}")
+    return DamagedError(f"{program} failed on the restored data: {said}")
 
 
 def _environment() -> dict[str, str]:

@@ -152,6 +152,8 @@ class _Attempt:
         stored = self.store.stat(self.path.key(file))
         if stored is None or stored.size != upload.size:
             raise StoreError(f"{self.store.location} accepted {upload.size} bytes as {file}, but doesn't have them")
+        if self.store.hides_missing:  # a backup that these credentials can't read must not be published
+            self.store.read_range(stored.key, 0, 1, lambda _: None)
         return Manifest(
             path=self.path,
             created=stored.modified,

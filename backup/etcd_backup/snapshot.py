@@ -13,6 +13,11 @@ _HASH = 32
 _SECTOR = 512
 
 
+def has_hash(size: int) -> bool:
+    """Return whether a file of `size` bytes ends with a hash. A database alone consists of whole sectors."""
+    return size % _SECTOR == _HASH
+
+
 class HashCheck:
     """Takes a snapshot block by block and knows its size, its hash, and whether it is complete."""
 
@@ -33,7 +38,7 @@ class HashCheck:
 
     def finish(self) -> str:
         """Return the SHA-256 of the whole file; raises DamagedError if it isn't complete or was changed."""
-        if self.size % _SECTOR != _HASH:
+        if not has_hash(self.size):
             raise DamagedError(f"the snapshot is cut off: etcd's hash is missing after {self.size} bytes")
         if self._database.digest() != self._last:
             raise DamagedError("the snapshot doesn't match the hash with which etcd ended it")

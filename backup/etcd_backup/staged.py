@@ -9,8 +9,8 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING, Any
 
-from etcd_backup.errors import DamagedError
-from etcd_backup.fetch import fetch
+from etcd_backup.errors import DamagedError, InputError
+from etcd_backup.fetch import fetch_for_test
 from etcd_backup.restored_etcd import access_to, await_etcd, write_certificate
 from etcd_backup.verify import check_alarms, read_all, result
 from etcd_operator.agent_api import restored
@@ -23,6 +23,9 @@ if TYPE_CHECKING:
     from etcd_backup.store import Store
 
 SNAPSHOT = "snapshot.db"
+
+PREPARED = "prepared"
+"""The file with the hash of the data object from which the snapshot comes."""
 
 READS = 3
 """How often etcd must fail to read the data before it counts as damaged.
@@ -47,20 +50,27 @@ def prepare(
     write_certificate(folder)  # first: `check` measures from here
     target = folder / SNAPSHOT
     target.unlink(missing_ok=True)
-    check_alarms(fetch(store, manifest, target, identities, timeout=timeout, progress=progress))
+    (folder / PREPARED).write_text(manifest.data.sha256, errors="replace")
+    check_alarms(fetch_for_test(store, manifest, target, identities, timeout=timeout, progress=progress))
 
 
 def check(manifest: Manifest, folder: Path, *, timeout: float) -> RestoreTest:
     """Read everything from the etcd that serves in `folder`, and return what came of it.
 
-    Raises LocalError if no etcd serves there within `timeout` seconds.
+    Raises LocalError if no etcd serves there within `timeout` seconds, and InputError if `folder` isn't that of this
+    backup: the result would be that of other data.
     """
-    deadline, access = time.monotonic() + timeout, access_to(folder)
+    prepared = folder / PREPARED
+    is_other = prepared.exists() and prepared.read_text(errors="replace") != manifest.data.sha256
+    if is_other or not (folder / restored.CERTIFICATE).exists():
+        raise InputError(f"{folder} wasn't prepared for {manifest.path}", "name the folder of its `save --prepare`")
+    deadline, access = time.monotonic() + timeout, access_to(folder.absolute())
     version = failure = ""
     for _ in range(READS):
-        version = await_etcd(access, deadline, lambda: None).version
+        member = await_etcd(access, deadline, lambda: None)
+        version = member.version
         try:
-            keys = read_all(access, manifest, within=deadline - time.monotonic())
+            keys = read_all(access, member, manifest, within=deadline - time.monotonic())
         except DamagedError as error:
             failure = str(error)
             continue

@@ -12,9 +12,10 @@ import threading
 import time
 from base64 import b64encode
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeGuard
 
 from botocore.exceptions import (
     BotoCoreError,
@@ -32,13 +33,13 @@ from urllib3.exceptions import HTTPError
 
 from etcd_backup.client import new_client
 from etcd_backup.errors import DamagedError, StoreError
-from etcd_backup.explain import code_of, may_pass, refusal, silence, status_of
+from etcd_backup.explain import code_of, is_denied, may_pass, refusal, silence, status_of
+from etcd_backup.manifest import LIMITS, YEARS
 from etcd_backup.pipeline import BLOCK
 from etcd_operator.agent_api.errors import ErrorCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
-    from datetime import datetime
 
     from etcd_backup.location import Location
     from etcd_backup.pipeline import Pipeline
@@ -46,7 +47,10 @@ if TYPE_CHECKING:
 _ATTEMPTS = 6
 _FIRST_PAUSE = 0.1
 _LONGEST_PAUSE = 5.0
-_LARGEST_DOCUMENT = 4 * 1024 * 1024
+_LARGEST_DOCUMENT = LIMITS.size + 1
+_MOST_PAGES = 2000
+_MOST_OBJECTS = 500_000
+_LONGEST_KEY = 1024
 _READ_SIZE = 256 * 1024
 
 
@@ -56,6 +60,8 @@ class _LostError(Exception):
 
 # No answer, or an incomplete one. botocore doesn't translate every error of the HTTP library that it uses.
 _SILENCE = (_LostError, UnreachableError, HTTPClientError, IncompleteReadError, ResponseParserError, HTTPError, OSError)
+# What botocore raises for a field that isn't a number or a time, or for XML that is nested too deeply.
+_MALFORMED = (ValueError, TypeError, KeyError, AttributeError, OverflowError, RuntimeError)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,29 +83,37 @@ class Listing:
     @property
     def time(self) -> datetime:
         """The store's time when it was asked."""
-        if self.date is None:
-            raise StoreError("the store's response has no Date header, so the age of its objects is unknown")
-        return parsedate_to_datetime(self.date)
+        try:
+            found = parsedate_to_datetime(self.date or "")
+        except (ValueError, OverflowError):
+            raise StoreError("the store's response has no valid Date, so the age of its objects is unknown") from None
+        return found if found.tzinfo else found.replace(tzinfo=UTC)
 
 
 class Store:
     """A bucket, or a part of one. May be used by several threads at once.
 
-    After `deadline`, on the monotonic clock, requests are still sent, but not repeated.
+    After `deadline`, on the monotonic clock, requests are still sent, but not repeated. `hides_missing` is whether the
+    store has denied access to an object that doesn't exist. It may then deny access to all others, too.
     """
 
     def __init__(self, location: Location, *, deadline: float = math.inf) -> None:
         self.location = location
+        self.hides_missing = False
         self._deadline = deadline
         self._client = new_client(location)
         self._client.meta.events.register("before-send.s3.UploadPart", _sends)
 
     def list(self, path: str = "") -> Listing:
         """All objects below `path`. Raises StoreError if the listing may be incomplete."""
-        prefix = self._key(f"{path}/" if path else "")
+        return self._list(f"{path}/" if path else "")
+
+    def _list(self, start: str) -> Listing:
+        """All objects whose key begins with `start`."""
+        prefix = self._key(start)
         found: list[StoredObject] = []
         token: dict[str, str] = {}
-        while True:
+        for _ in range(_MOST_PAGES):
             page = self._ask("list_objects_v2", Prefix=prefix, **token)
             if "Name" not in page:  # another kind of answer, which botocore reads as an empty listing
                 raise StoreError(
@@ -111,13 +125,18 @@ class Store:
             if page.get("KeyCount", 0) > len(contents):
                 raise StoreError(f"{self.location} gave an incomplete listing: try again")
             skip = len(self._key(""))
-            found += [StoredObject(item["Key"][skip:], item["Size"], item["LastModified"]) for item in contents]
+            if not all(item.get("Key", "").startswith(prefix) and "Key" in item for item in contents):
+                raise self._malformed("a listing has keys outside of its prefix")
+            found += [self._object(item["Key"][skip:], item.get("Size"), item.get("LastModified")) for item in contents]
+            if len(found) > _MOST_OBJECTS:
+                break
             if not page.get("IsTruncated"):
                 return Listing(tuple(found), page["ResponseMetadata"]["HTTPHeaders"].get("date"))
             following = {"ContinuationToken": page.get("NextContinuationToken", "")}
             if following in ({"ContinuationToken": ""}, token):
                 raise StoreError(f"{self.location} gave an incomplete listing: its next page can't be asked for")
             token = following
+        raise self._too_many()
 
     def get(self, key: str) -> bytes | None:
         """The content of a small object; None only if the store has answered that there is no such object.
@@ -129,14 +148,14 @@ class Store:
             answer = self._client.get_object(Bucket=self.location.bucket, Key=self._key(key))
             with answer["Body"] as body:
                 content: bytes = body.read(_LARGEST_DOCUMENT)
-            if len(content) < min(answer["ContentLength"], _LARGEST_DOCUMENT):
+            if len(content) < min(answer.get("ContentLength", 0), _LARGEST_DOCUMENT):
                 raise _LostError("the answer was cut off")
             return content
 
         try:
             content: bytes = self._repeat("get_object", read)
         except ClientError as error:
-            if code_of(error) == "NoSuchKey":
+            if code_of(error) == "NoSuchKey" or self._is_hidden(key, error):
                 return None
             raise refusal(self.location, "get_object", error) from error
         return content
@@ -202,18 +221,31 @@ class Store:
                 "head_object", lambda: self._client.head_object(Bucket=self.location.bucket, Key=self._key(key))
             )
         except ClientError as error:
-            if status_of(error) == HTTPStatus.NOT_FOUND:
+            if status_of(error) == HTTPStatus.NOT_FOUND or self._is_hidden(key, error):
                 return None
             raise refusal(self.location, "head_object", error) from error
-        return StoredObject(key, answer["ContentLength"], answer["LastModified"])
+        return self._object(key, answer.get("ContentLength"), answer.get("LastModified"))
 
     def delete(self, key: str) -> None:
         """Delete an object; return also if there was none."""
-        self._ask("delete_object", Key=self._key(key))
+        try:
+            self._repeat(
+                "delete_object", lambda: self._client.delete_object(Bucket=self.location.bucket, Key=self._key(key))
+            )
+        except ClientError as error:
+            if code_of(error) != "NoSuchKey":  # Google Cloud Storage; the others report success
+                raise refusal(self.location, "delete_object", error) from error
+
+    def require_time(self) -> None:
+        """Raise StoreError after the deadline."""
+        if time.monotonic() > self._deadline:
+            raise StoreError(f"{self.location} is too slow: it was not done within --timeout")
 
     def begin_upload(self, key: str) -> str:
         """Begin an object that is sent in parts; returns the ID of the upload."""
-        upload: str = self._ask("create_multipart_upload", Key=self._key(key))["UploadId"]
+        upload: str | None = self._ask("create_multipart_upload", Key=self._key(key)).get("UploadId")
+        if not upload:
+            raise self._malformed("an upload has no ID")
         return upload
 
     def send_part(self, key: str, upload: str, number: int, body: Body) -> str:
@@ -258,16 +290,21 @@ class Store:
             # An earlier request completed it, and its answer was lost. The caller checks the object's size.
             answer = self._ask("head_object", Key=self._key(key))
         version: str | None = answer.get("VersionId")
-        return version
+        return version if version is None or len(version) <= _LONGEST_KEY else None
 
     def uploads(self, path: str) -> Iterator[tuple[str, str, datetime]]:
         """Unfinished uploads of objects whose key begins with `path`: key, ID, and when each was begun."""
         skip = len(self._key(""))
         position: dict[str, str] = {}
-        while True:
+        count = 0
+        for _ in range(_MOST_PAGES):
             page = self._ask("list_multipart_uploads", Prefix=self._key(path), **position)
             for upload in page.get("Uploads", ()):
-                yield upload["Key"][skip:], upload["UploadId"], upload["Initiated"]
+                key, begun = upload.get("Key", ""), upload.get("Initiated")
+                if (count := count + 1) > _MOST_OBJECTS:
+                    raise self._too_many()
+                if key.startswith(self._key(path)) and upload.get("UploadId") and _is_time(begun):
+                    yield key[skip:], upload["UploadId"], begun
             following = {
                 "KeyMarker": page.get("NextKeyMarker", ""),
                 "UploadIdMarker": page.get("NextUploadIdMarker", ""),
@@ -275,6 +312,7 @@ class Store:
             if not page.get("IsTruncated") or following == position:
                 return
             position = following
+        raise self._too_many()
 
     def abort_upload(self, key: str, upload: str) -> None:
         """Drop an unfinished upload and its parts; return also if there is none."""
@@ -286,11 +324,37 @@ class Store:
                 ),
             )
         except ClientError as error:
-            if code_of(error) != "NoSuchUpload":
+            if code_of(error) not in ("NoSuchUpload", "NoSuchKey"):
                 raise refusal(self.location, "abort_multipart_upload", error) from error
 
     def _key(self, key: str) -> str:
         return f"{self.location.prefix}/{key}" if self.location.prefix else key
+
+    def _is_hidden(self, key: str, error: ClientError) -> bool:
+        """Whether the store has denied access to an object, and a complete listing shows that there is none.
+
+        Ceph answers like that for a missing object if a policy allows to list only some prefixes.
+        """
+        if not is_denied(error):
+            return False
+        try:
+            missing = all(item.key != key for item in self._list(key).objects)
+        except StoreError:
+            return False
+        self.hides_missing |= missing
+        return missing
+
+    def _object(self, key: str, size: object, modified: object) -> StoredObject:
+        if not isinstance(size, int) or size < 0 or not _is_time(modified) or len(key) > _LONGEST_KEY:
+            raise self._malformed("an object has no valid key, size or time")
+        return StoredObject(key, size, modified)
+
+    def _malformed(self, what: str) -> StoreError:
+        return StoreError(f"{self.location} gave an answer that isn't S3's ({what})", "check --s3-endpoint")
+
+    def _too_many(self) -> StoreError:
+        cause = f"{self.location} lists more than {_MOST_OBJECTS} objects or {_MOST_PAGES} pages"
+        return StoreError(cause, "name a longer path, or give backups a prefix of their own")
 
     def _put(self, key: str, content: bytes, **condition: str) -> object:
         return self._client.put_object(
@@ -330,12 +394,18 @@ class Store:
                     raise silence(self.location, operation, error) from error
             except BotoCoreError as error:
                 raise StoreError(f"{self.location} can't be asked: {error}") from error
+            except _MALFORMED as error:
+                raise self._malformed(f"{type(error).__name__} in {operation}") from error
             threading.Event().wait(pause * random.uniform(0.5, 1.0))  # noqa: S311 - spreads load, hides nothing
             pause = min(pause * 3, _LONGEST_PAUSE)
         raise AssertionError(operation)
 
     def _is_last(self, attempt: int) -> bool:
         return attempt == _ATTEMPTS or time.monotonic() > self._deadline
+
+
+def _is_time(value: object) -> TypeGuard[datetime]:
+    return isinstance(value, datetime) and value.tzinfo is not None and value.year in YEARS
 
 
 def _digest(content: bytes | memoryview) -> str:

@@ -8,9 +8,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from etcd_backup.bbolt import EMPTY
 from etcd_backup.errors import DamagedError, EtcdError, LocalError
-from etcd_backup.etcd import count_keys, find_members
-from etcd_backup.fetch import fetch
+from etcd_backup.etcd import count_keys
+from etcd_backup.fetch import fetch_for_test
 from etcd_backup.layout import RESTORE_TEST
 from etcd_backup.manifest import RestoreTest, encode
 
@@ -18,10 +19,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from etcd_backup.bbolt import Contents
-    from etcd_backup.etcd import Access
+    from etcd_backup.etcd import Access, Member
     from etcd_backup.manifest import Manifest
     from etcd_backup.restored_etcd import Programs
     from etcd_backup.store import Store
+
+_EARLY = 1.0
+"""Seconds by which etcd may give up a request before its deadline."""
 
 
 def verify(
@@ -41,19 +45,29 @@ def verify(
     started = time.monotonic()
     version = programs.check_version(manifest.source.version)
     with tempfile.TemporaryDirectory(prefix="etcd-backup-", dir=folder) as name:
-        snapshot, data = Path(name, "snapshot.db"), Path(name, "data")
+        work = Path(name).absolute()
         try:
             within = programs.deadline - time.monotonic()
-            contents = fetch(store, manifest, snapshot, identities, timeout=within, progress=progress)
-            check_alarms(contents)
-            programs.restore(snapshot, data)
-            snapshot.unlink()
-            with programs.serving(data) as access:
-                keys = read_all(access, manifest, within=programs.deadline - time.monotonic())
+            snapshot = work / "snapshot.db"
+            check_alarms(fetch_for_test(store, manifest, snapshot, identities, timeout=within, progress=progress))
+            keys = _restore(programs, manifest, snapshot)
         except DamagedError as error:
             return result(manifest, passed=False, message=str(error), etcd_version=version)
     seconds = round(time.monotonic() - started, 3)
     return result(manifest, passed=True, message="", etcd_version=version, keys=keys, restore_seconds=seconds)
+
+
+def _restore(programs: Programs, manifest: Manifest, snapshot: Path) -> int:
+    """Restore and read a snapshot; returns the number of keys. Raises DamagedError only if the data is the cause."""
+    data = snapshot.with_name("data")
+    try:
+        programs.restore(snapshot, data)
+        snapshot.unlink()
+        with programs.serving(data) as (access, member):
+            return read_all(access, member, manifest, within=programs.deadline - time.monotonic())
+    except DamagedError as error:
+        programs.confirm_damage(error, manifest.source.version, snapshot.parent)
+        raise
 
 
 def record(store: Store, manifest: Manifest, test: RestoreTest) -> bool:
@@ -69,17 +83,18 @@ def check_alarms(contents: Contents) -> None:
         raise DamagedError("it was taken while etcd reported corrupt data")
 
 
-def read_all(access: Access, manifest: Manifest, *, within: float) -> int:
+def read_all(access: Access, member: Member, manifest: Manifest, *, within: float) -> int:
     """Let etcd read all of the data; returns the number of keys.
 
-    Raises DamagedError if it can't, and LocalError if `within` seconds are not enough.
+    Raises DamagedError if it can't, and LocalError if `within` seconds are not enough or it has no restored data.
     """
-    deadline = time.monotonic() + within
+    deadline, revision = time.monotonic() + within, member.revision
+    if revision == EMPTY.contents.revision < manifest.snapshot.revision:
+        raise LocalError("etcd serves a new database", "start it on the data that etcdutl has restored")
     try:
-        revision = find_members(access)[0].revision
         keys = count_keys(access, access.endpoints[0], within=within)
     except EtcdError as error:
-        if time.monotonic() >= deadline:
+        if time.monotonic() >= deadline - _EARLY:
             raise LocalError(f"etcd didn't read the restored data within --timeout: {error}") from error
         raise DamagedError(f"etcd can't read the restored data: {error}") from error
     if revision < manifest.snapshot.revision:  # higher is fine: expired leases are revoked at once

@@ -31,3 +31,4 @@ class ErrorCode(StrEnum):
     WRONG_RECIPIENT = "WrongRecipient"
     WRONG_IDENTITY = "WrongIdentity"
     NAME_TAKEN = "NameTaken"
+    NO_HASH = "NoHash"

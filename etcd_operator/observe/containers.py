@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import json
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.errors import ErrorCode
 from etcd_operator.agent_api.reports import Failure, read
+from etcd_operator.agent_api.untrusted import json_object
 from etcd_operator.observe.termination_message import exit_reason
 
 if TYPE_CHECKING:
@@ -28,6 +28,7 @@ REMEDIES: dict[str, str] = {
     ErrorCode.WRONG_RECIPIENT: f"put public keys (age1…) into encryption.recipients {_STORE}",
     ErrorCode.WRONG_IDENTITY: "name a Secret with its private key in identitySecretName",
     ErrorCode.NAME_TAKEN: "create an EtcdBackup with another name",
+    ErrorCode.NO_HASH: "to restore it anyway, set skipHashCheck to true, next to its path",
 }
 """What to do about each error code, with the fields from which the operator sets the agent's options."""
 
@@ -40,11 +41,7 @@ def _explained(failure: Failure | None) -> str:
 
 def report_of(over: Json) -> Json:
     """Return what a container of the agent has reported; empty if it was killed before."""
-    try:
-        report: Any = json.loads(over.get("message", ""))
-    except ValueError:
-        return {}
-    return report if isinstance(report, dict) else {}
+    return json_object(over.get("message", ""))
 
 
 def container_error(container: Json) -> str:

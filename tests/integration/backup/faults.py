@@ -8,15 +8,19 @@ import threading
 import time
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from datetime import timedelta
+from email.utils import format_datetime, parsedate_to_datetime
 from enum import Enum
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING
-from urllib.parse import parse_qs, urlsplit
+from urllib.parse import parse_qs, unquote, urlsplit
+
+from tests.integration.backup.profiles import Profile, Request
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-_ERROR = "<?xml version='1.0'?><Error><Code>{}</Code><Message>injected</Message></Error>"
+_ERROR = "<?xml version='1.0'?><Error><Code>{}</Code><Message>{}</Message></Error>"
 _HOP = {"connection", "transfer-encoding", "keep-alive"}
 _SLOW = 0.3
 
@@ -46,13 +50,16 @@ class Fault(Enum):
 class Proxy:
     """Injects `faults`, one after the other, into requests for one operation of S3. `hits` counts them.
 
-    `waiting` is set as soon as the agent waits for an answer that never comes.
+    `waiting` is set as soon as the agent waits for an answer that never comes. `profile` is the store that it
+    imitates, and `ahead` is added to the time of that store's answers.
     """
 
     port: int
     operation: str = ""
     faults: Iterator[Fault | None] = field(default_factory=lambda: iter(()))
     hits: int = 0
+    profile: Profile = field(default_factory=Profile)
+    ahead: timedelta = timedelta()
     waiting: threading.Event = field(default_factory=threading.Event)
     stopped: threading.Event = field(default_factory=threading.Event)
     lock: threading.Lock = field(default_factory=threading.Lock)
@@ -133,7 +140,9 @@ class _Handler(BaseHTTPRequestHandler):
         elif fault is not None and isinstance(fault.value, tuple):
             self.rfile.read(size)
             status, code = fault.value
-            self._answer(status, {"Content-Type": "application/xml"}, _ERROR.format(code).encode() if code else b"")
+            self._answer(
+                status, {"Content-Type": "application/xml"}, _ERROR.format(code, "injected").encode() if code else b""
+            )
         else:
             self._forward(proxy, fault, self.rfile.read(size))
 
@@ -142,6 +151,14 @@ class _Handler(BaseHTTPRequestHandler):
         headers = dict(self.headers.items())
         if fault is Fault.UNCONDITIONAL:
             headers.pop("If-None-Match", None)
+        url = urlsplit(self.path)
+        prefix = parse_qs(url.query).get("prefix", [""])[0]
+        key = unquote(url.path).lstrip("/").partition("/")[2]
+        request = Request(operation_of(self.command, self.path), key, prefix, "If-None-Match" in headers)
+        if (refusal := proxy.profile.refusal(request)) is not None:
+            content = b"" if self.command == "HEAD" else _ERROR.format(*refusal[1:]).encode()
+            self._answer(refusal[0], {"Content-Type": "application/xml"}, content)
+            return
         store = http.client.HTTPConnection("127.0.0.1", self.server.store_port)  # type: ignore[attr-defined]
         store.request(self.command, self.path, _changed(body) if fault is Fault.WRONG_REQUEST else body, headers)
         answer = store.getresponse()
@@ -156,6 +173,8 @@ class _Handler(BaseHTTPRequestHandler):
             self._hang_up()
             return
         headers = {name: value for name, value in answer.getheaders() if name.lower() not in _HOP}
+        if proxy.ahead:
+            headers["Date"] = format_datetime(parsedate_to_datetime(headers["Date"]) + proxy.ahead, usegmt=True)
         content = _changed(content) if fault is Fault.WRONG_ANSWER else content
         self._answer(answer.status, headers, content, cut=fault is Fault.TRUNCATED_ANSWER)
 

@@ -141,13 +141,13 @@ def test_a_restore_can_be_tested_in_containers_that_have_one_program_each(
             checked = run(location, "check", saved.document["path"], name)
             etcd.ctl("put", "later", "x")
             later = run(location, "save", "orders", "--name=later", *etcd.options())
-            failed = run(location, "check", later.document["path"], name)
+            other = run(location, "check", later.document["path"], name)
         finally:
             server.kill()
             server.wait()
         assert (checked.exit_code, checked.document["restoreTest"]["passed"]) == (0, True), checked.notes
         assert checked.document["restoreTest"]["restoreSeconds"] > 0
-        assert (failed.exit_code, failed.document["restoreTest"]["passed"]) == (6, False), failed.notes
+        assert (other.exit_code, run(location, "describe", "orders").document["state"]) == (2, "Untested"), other.notes
         again = run(location, *save_command, *prepare, *etcd.options())
     assert (again.exit_code, again.document["created"]) == (9, False)
     known = json.loads(result.read_text())

@@ -55,3 +55,27 @@ def test_the_json_output_has_the_result_and_the_error_after_it(
     shown = json.loads(capsys.readouterr().out)
     assert shown["error"] == {"reason": "StoreUnavailable", "message": "the store is away"}
     assert json.loads(file.read_text()) == {"path": "orders/a/b", "error": shown["error"], "manifest": {}}
+
+
+@pytest.mark.parametrize("output", Output)
+def test_no_output_has_a_character_that_controls_a_terminal(output, tmp_path, capsys):
+    text, file = "a\x1b[2J\x9b\r\u202e\ud800ü", tmp_path / "result"
+    with Console(output, file) as console:
+        console.result({"problem": text}, text)
+        console.note(text)
+    shown = capsys.readouterr()
+    assert all(each.replace("\n", "").isprintable() and "ü" in each for each in (*shown, file.read_text()))
+    assert json.loads(file.read_text())["problem"] == text
+
+
+@pytest.mark.parametrize("error", [PermissionError(13, "Permission denied", "/work"), MemoryError()])
+def test_a_failure_of_the_machine_gets_a_sentence_and_its_exit_code(error, capsys):
+    with pytest.raises(SystemExit) as ended, Console(Output.JSON):
+        raise error
+    assert (ended.value.code, json.loads(capsys.readouterr().out)["error"]["reason"]) == (8, "LocalFailure")
+
+
+def test_a_result_file_that_cannot_be_written_is_reported(tmp_path, capsys):
+    with pytest.raises(SystemExit) as ended, Console(Output.TEXT, tmp_path / "missing" / "result") as console:
+        console.result({"path": "a"}, "Saved")
+    assert (ended.value.code, "No such file" in capsys.readouterr().err) == (8, True)

@@ -45,6 +45,14 @@ def test_a_restore_test_is_read_back_as_it_was_written() -> None:
         ({"recipients": [1]}, "no valid 'recipients'"),
         ({"snapshot": {}}, "no valid 'sizeBytes'"),
         ({"data": []}, "no valid 'data'"),
+        ({"createdAt": "0001-01-01T00:00:00Z"}, "no valid 'createdAt'"),
+        *(({"durationSeconds": each}, "no valid 'durationSeconds'") for each in (-1, 1e15, 10**400, float("nan"))),
+        ({"data": {**FULL.to_json()["data"], "file": "../other/snapshot-0a.db.zst"}}, "no valid 'file'"),
+        ({"etcd": {**FULL.to_json()["etcd"], "version": "new"}}, "no valid 'version'"),
+        ({"requestID": "x" * 20_000}, "no valid 'requestID'"),
+        ({"context": {"a": "x" * 5 * 2**20}}, "is larger than 4096 KiB"),
+        ({"context": {"a": [[]] * 100_000}}, "has more than 200000 strings"),
+        ({"name": "\x1b[2J" * 1000}, r"describes shop/orders/a1/\\u001b\[2J.{,300}: objects"),
     ],
 )
 def test_an_invalid_manifest_counts_as_damaged(change: dict[str, Any], message: str) -> None:
@@ -53,7 +61,7 @@ def test_an_invalid_manifest_counts_as_damaged(change: dict[str, Any], message: 
         read_manifest(content, FULL.path)
 
 
-@pytest.mark.parametrize("content", [b"", b"{", b"[]", b"\xff", encode(FULL)[:-5]])
+@pytest.mark.parametrize("content", [b"", b"{", b"[]", b"\xff", encode(FULL)[:-5], b"[" * 100_000], ids=range(6))
 def test_a_file_that_is_no_manifest_counts_as_damaged(content: bytes) -> None:
     with pytest.raises(DamagedError):
         read_manifest(content, FULL.path)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_backup import staged
-from etcd_backup.errors import DamagedError, LocalError
+from etcd_backup.errors import DamagedError, InputError, LocalError
 from etcd_backup.restored_etcd import write_certificate
 from tests.unit.backup.backups import manifest
 
@@ -41,4 +41,13 @@ def test_a_backup_fails_its_test_only_if_etcd_repeatedly_fails_to_read_it(
 def test_a_backup_is_not_judged_if_etcd_does_not_come_back(tmp_path: Path) -> None:
     write_certificate(tmp_path)
     with pytest.raises(LocalError, match="etcd didn't serve"):
+        staged.check(manifest(), tmp_path, timeout=0.1)
+
+
+def test_a_backup_is_not_judged_by_the_folder_of_another_one(tmp_path):
+    with pytest.raises(InputError, match="wasn't prepared for"):
+        staged.check(manifest(), tmp_path, timeout=0.1)
+    write_certificate(tmp_path)
+    (tmp_path / staged.PREPARED).write_text("another hash")
+    with pytest.raises(InputError, match="wasn't prepared for"):
         staged.check(manifest(), tmp_path, timeout=0.1)

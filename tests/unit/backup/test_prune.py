@@ -1,0 +1,42 @@
+"""What can't be read is neither pruned nor in the way."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_backup.errors import ArchivedError, RefusedError, StoreError
+from etcd_backup.prune import delete, prune
+from etcd_backup.retention import Policy
+from tests.unit.backup.memory_store import MemoryStore
+
+
+@pytest.mark.parametrize("file", ["manifest.json", "restore-test.json"])
+def test_a_backup_that_cannot_be_read_stays_whole_and_others_are_pruned(file):
+    store = MemoryStore()
+    unreadable, old, _ = store.add(1, verified=True), store.add(2), store.add(3)
+    store.errors[f"{unreadable}/{file}"] = ArchivedError("archived")
+    before = set(store.objects)
+    for _ in range(3):
+        pruned = prune(store, "shop/orders", Policy(last=1), dry_run=False)
+        store.wait(2)
+    assert set(store.objects) == {key for key in before if not key.startswith(old)}
+    assert pruned.warnings == (f"{unreadable} stays, because it can't be read: archived",)
+
+
+def test_data_stays_if_its_manifest_is_neither_listed_nor_readable():
+    store = MemoryStore()
+    key, _ = f"{store.add(1)}/manifest.json", store.add(2)
+    whole, store.errors[key] = store.list(), StoreError("no answer")
+    store.list = lambda _: replace(whole, objects=tuple(each for each in whole.objects if each.key != key))
+    assert prune(store, "shop/orders", Policy(last=1), dry_run=False).leftovers == ()
+
+
+def test_a_backup_that_cannot_be_read_is_only_deleted_if_it_is_not_the_newest_verified_one():
+    store = MemoryStore()
+    path = store.add(1, verified=True)
+    store.errors[f"{path}/manifest.json"] = ArchivedError("archived")
+    with pytest.raises(RefusedError, match="may be the newest backup that was restored"):
+        delete(store, path, force=False)
+    newer = store.add(2, verified=True)
+    delete(store, path, force=False)
+    assert {key.rpartition("/")[0] for key in store.objects} == {newer}
