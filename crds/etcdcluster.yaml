@@ -860,7 +860,7 @@ spec:
                           type: string
                           maxLength: 1024
                           x-kubernetes-validations:
-                            - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*)*$')
+                            - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._:+=@,-]*(/[A-Za-z0-9_][A-Za-z0-9._:+=@,-]*)*$')
                               message: >-
                                 use a path without the bucket's name, the prefix and a leading "/", such as shop/orders, or
                                 the status.path of an EtcdBackup
@@ -871,6 +871,11 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 253
+                        skipHashCheck:
+                          description: |-
+                            Whether to restore a file that doesn't end with etcd's hash, such as a copy of member/snap/db. It may
+                            lack the newest writes, and changed values can't be detected. A hash that is there is always checked.
+                          type: boolean
                         ifMissing:
                           description: |-
                             What happens if the store has no backup at this path. With Fail, the cluster waits for one. With

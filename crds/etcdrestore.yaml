@@ -89,10 +89,15 @@ spec:
                       type: string
                       maxLength: 1024
                       x-kubernetes-validations:
-                        - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*)*$')
+                        - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._:+=@,-]*(/[A-Za-z0-9_][A-Za-z0-9._:+=@,-]*)*$')
                           message: >-
                             use the status.path of an EtcdBackup: a path without the bucket's name, the prefix and a
                             leading "/"
+                    skipHashCheck:
+                      description: |-
+                        Whether to restore a file that doesn't end with etcd's hash, such as a copy of member/snap/db. It may
+                        lack the newest writes, and changed values can't be detected. A hash that is there is always checked.
+                      type: boolean
                     identitySecretName:
                       description: The Secret with the private key of an encrypted backup in identity.txt.
                       type: string

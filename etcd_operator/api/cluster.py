@@ -157,6 +157,7 @@ class RestoreSettings:
     storage_class_name: str | None = None
     in_place: bool = False
     volumes: VolumeSource | None = None
+    skip_hash_check: bool = False
 
     def advice(self, field: str) -> str:
         """Return how a user sets `field`, such as `path`. The source of an EtcdRestore can't be changed."""
@@ -187,6 +188,7 @@ class Bootstrap:
                 store_name=restore["storeName"],
                 path=restore.get("path"),
                 identity_secret_name=restore.get("identitySecretName"),
+                skip_hash_check=restore.get("skipHashCheck", False),
                 if_missing=IfMissing(restore["ifMissing"]),
                 accept_corrupt=restore["acceptCorrupt"],
                 storage_class_name=restore.get("storageClassName"),

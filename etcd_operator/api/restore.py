@@ -52,6 +52,7 @@ class RestoreSpec:
             store_name=backup.get("storeName", ""),
             path=backup["path"] if volumes is None else f"volumes/{volumes['clusterID']}",
             identity_secret_name=backup.get("identitySecretName"),
+            skip_hash_check=backup.get("skipHashCheck", False),
             accept_corrupt=spec["acceptCorrupt"],
             storage_class_name=spec.get("storageClassName"),
             in_place=True,

@@ -99,6 +99,8 @@ def restore_pod(
     secret = settings.identity_secret_name
     fetch = ["fetch", restore.path, _SNAPSHOT, "--force", "--timeout=24h", f"--progress-port={PROGRESS_PORT}"]
     mounts: list[Json] = [_MOUNT, VOLUME_MOUNT]
+    if settings.skip_hash_check:
+        fetch.append("--skip-hash-check")
     if secret is not None:
         fetch.append(f"--identity={_IDENTITY}/{IDENTITY_KEY}")
         mounts.append({"name": "identity", "mountPath": _IDENTITY, "readOnly": True})

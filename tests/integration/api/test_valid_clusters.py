@@ -111,6 +111,7 @@ ACCEPTED = [
     {"backup": {"storeName": "prod", "schedule": "*/5 0-6 * * MON-FRI", "retention": {"last": 3, "hourly": 24}}},
     *({"bootstrap": {"restore": {"storeName": "prod", "path": path}}} for path in (
         "shop/orders", "shop/orders/3d2a/before-migration", "k3s/etcd-snapshot-node-1-1700000000", "snapshot.db",
+        "coreos/etcd.backup_v301_2026-12-17-06:00:00",
     )),
     {"bootstrap": {
         "restore": {

@@ -11,6 +11,7 @@ from etcd_operator.api.cluster import RestoreSettings
 from etcd_operator.record import Restore
 from etcd_operator.resources.ownership import MEMBER
 from etcd_operator.resources.restore_pod import RESTORES, SPEC_HASH, find_pod, restore_pod
+from tests.spec import restore_settings
 from tests.unit.resources.build import IDENTITY, START_CHECK, spec
 from tests.unit.resources.build import MEMBER as NAME
 
@@ -93,3 +94,9 @@ def test_another_backup_or_setting_makes_another_pod() -> None:
     other = Restore("prod", "", "another", "", 2**30, 700, 1_000_700)
     bodies = [pod(), pod(restore=other), pod(RestoreSettings("prod", None, identity_secret_name=KEY))]
     assert len({body["metadata"]["annotations"][SPEC_HASH] for body in bodies}) == 3
+
+
+@pytest.mark.parametrize("skip", [True, False])
+def test_a_file_without_a_hash_is_only_accepted_if_the_spec_says_so(skip):
+    settings = spec(bootstrap={"restore": restore_settings(skipHashCheck=skip)}).bootstrap.restore
+    assert ("--skip-hash-check" in container(pod(settings), "fetch")["args"]) is skip
