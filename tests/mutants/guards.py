@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tests.mutants import (
     admission,
+    agent,
     availability,
     backups,
     desired_members,
@@ -25,6 +26,7 @@ from tests.mutants import (
 
 ALL = (
     *admission.ALL,
+    *agent.ALL,
     *availability.ALL,
     *backups.ALL,
     *disruptions.ALL,
