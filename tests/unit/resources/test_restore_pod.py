@@ -8,9 +8,11 @@ import pytest
 
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.cluster import RestoreSettings
+from etcd_operator.observe import parse
 from etcd_operator.record import Restore
 from etcd_operator.resources.ownership import MEMBER
 from etcd_operator.resources.restore_pod import RESTORES, SPEC_HASH, find_pod, restore_pod
+from tests.builders import cluster_json
 from tests.spec import restore_settings
 from tests.unit.resources.build import IDENTITY, START_CHECK, spec
 from tests.unit.resources.build import MEMBER as NAME
@@ -98,5 +100,6 @@ def test_another_backup_or_setting_makes_another_pod() -> None:
 
 @pytest.mark.parametrize("skip", [True, False])
 def test_a_file_without_a_hash_is_only_accepted_if_the_spec_says_so(skip):
-    settings = spec(bootstrap={"restore": restore_settings(skipHashCheck=skip)}).bootstrap.restore
+    cluster = parse.cluster(cluster_json(bootstrap={"restore": restore_settings(skipHashCheck=skip)}))
+    settings = cluster.spec.bootstrap.restore
     assert ("--skip-hash-check" in container(pod(settings), "fetch")["args"]) is skip
