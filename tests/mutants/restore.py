@@ -43,7 +43,7 @@ CONDITIONS = mutations(
     ),
     (
         "an older etcd doesn't start on newer data",
-        "parse_version(version).minor <= parse_version(asked).minor",
+        "replace(running_version(version), patch=0) <= parse_version(asked)",
         "parse_version(asked).minor",
     ),
     (

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
@@ -10,7 +11,7 @@ from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.cluster import ClientTLS, IfMissing, RestoreSettings
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.client import CORRUPT
-from etcd_operator.etcd.versions import parse_version
+from etcd_operator.etcd.versions import parse_version, running_version
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.quantity import rounded
@@ -217,7 +218,7 @@ def backup_problem(
 def _version_problem(state: ClusterState, version: str) -> str | None:
     """Return why data of this etcd version can't be used; None if it can, or for 3.5, which doesn't store a version."""
     asked = state.observed.cluster.spec.version
-    if not version or parse_version(version).minor <= parse_version(asked).minor:
+    if not version or replace(running_version(version), patch=0) <= parse_version(asked):
         return None
     return f"comes from etcd {version}, which {asked} can't read: set version to {version} or newer"
 

@@ -229,6 +229,8 @@ def test_a_store_that_cannot_be_read_is_reported() -> None:
         ({"state": "Damaged", "problem": "its data object is missing"}, "missing; set bootstrap.restore.path to an"),
         ({"data": {"file": "snapshot-1.db.zst.age"}}, "set bootstrap.restore.identitySecretName"),
         ({"etcd": {"version": "3.7.3"}}, "set version to 3.7.3 or newer"),
+        ({"etcd": {"version": "3.8.0-rc.1"}}, "comes from etcd 3.8.0-rc.1, which 3.6.16 can't read"),
+        ({"etcd": {"version": "4.0.0"}}, "comes from etcd 4.0.0, which 3.6.16 can't read"),
         ({"snapshot": {"sizeBytes": 2**33, "revision": 700}}, "set storage.size to twice the backup"),
     ],
 )
