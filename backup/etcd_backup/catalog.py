@@ -168,15 +168,33 @@ def choose(backups: Sequence[Backup], path: str) -> Backup:
 
 
 def _require_answers(backups: Sequence[Backup], newest: Backup | None) -> None:
-    """Raise StoreError if a backup that can't be read may be better than `newest`. Only an archived one is skipped."""
+    """Raise StoreError if what the store doesn't return could change the choice of `newest`.
+
+    Any manifest may show that the cluster started over or was replaced. So only those that another attempt wouldn't
+    return either are passed over: archived ones, and denied ones that are older.
+    """
     for backup in backups:
-        if backup.manifest is not None or (error := backup.unreadable) is None:
+        if (error := backup.unreadable) is None:
             continue
         if newest is None:
             raise error
-        if backup.may_be_newer_than(newest) and not isinstance(error, ArchivedError):
-            cause = f"{error.cause}; so {backup.path} can't be read, which may be newer than {newest.path}"
-            raise StoreError(cause, f"{error.remedy or 'try again'}, or name a backup by its whole path", error.code)
+        if backup is newest:
+            doubt = f"the restore test of {backup.path} can't be read, which may have failed"
+        elif backup.may_be_newer_than(newest) and not isinstance(error, ArchivedError):
+            doubt = f"{backup.path} can't be read, which may be newer than {newest.path}"
+        elif not isinstance(error, RejectedError):
+            doubt = f"{backup.path} can't be read, which may have other data than {newest.path}"
+        else:
+            continue
+        remedy = f"{error.remedy or 'try again'}, or name a backup by its whole path"
+        raise StoreError(f"{error.cause}; so {doubt}", remedy, error.code)
+
+
+def require_any_manifest(backups: Sequence[Backup]) -> None:
+    """Raise StoreError if the store returns no manifest at all, unless they are all archived."""
+    errors = [each.unreadable for each in backups if each.manifest is None and each.unreadable]
+    if len(errors) == len(backups) and (general := [each for each in errors if not isinstance(each, ArchivedError)]):
+        raise general[0]
 
 
 def not_replaced(backups: Sequence[Backup]) -> list[Backup]:

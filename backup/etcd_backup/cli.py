@@ -12,12 +12,11 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from etcd_backup import options, pem, volume_cli
-from etcd_backup.catalog import Backup, State, find, not_replaced, read_catalog, read_test
+from etcd_backup.catalog import Backup, find, not_replaced, read_catalog, read_test, require_any_manifest
 from etcd_backup.codecs import new_identity, read_identities
 from etcd_backup.command import FILE, FOLDER, Commands, combined, command, timeout_option
 from etcd_backup.console import Console, size, table
 from etcd_backup.errors import (
-    ArchivedError,
     BackupError,
     DamagedError,
     EtcdError,
@@ -210,9 +209,7 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
 def list_(console: Console, store: Store, path: str) -> None:
     """List backups, newest first: all, or those below PATH."""
     backups, _ = read_catalog(store, _checked(path))
-    errors = [each.unreadable for each in backups if each.manifest is None and each.unreadable]
-    if len(errors) == len(backups) and (general := [each for each in errors if not isinstance(each, ArchivedError)]):
-        raise general[0]  # the store returns no manifest at all
+    require_any_manifest(backups)
     for backup in backups:
         if backup.unreadable is not None:
             console.note(f"Warning: {backup.path} can't be read: {backup.unreadable}")
@@ -228,8 +225,8 @@ def list_(console: Console, store: Store, path: str) -> None:
 def describe(console: Console, store: Store, path: str, **_: Any) -> None:
     """Show all that is known about one backup."""
     found = _chosen_or_file(console, store, path)
-    if isinstance(found, Backup) and found.state is State.UNREADABLE:
-        _readable(found)
+    if isinstance(found, Backup) and found.unreadable is not None:  # its restore test may have failed
+        raise found.unreadable
     document = {**_document(found), "skipped": found.skipped} if isinstance(found, Backup) else found.to_json()
     console.result(document, "\n".join(_lines(document)))
 

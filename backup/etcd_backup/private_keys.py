@@ -7,11 +7,13 @@ import re
 from etcd_backup.errors import InputError
 from etcd_operator.agent_api.errors import ErrorCode
 
-# Keys of age and its plugins, of PEM and PuTTY, and PEM in base64, as in a kubeconfig or a Secret.
+# Keys of age and its plugins, of PEM and PuTTY, and in base64, as in a kubeconfig or a Secret. After a comment,
+# base64 spells the same text in one of three ways.
 _KEY = re.compile(
     r"(?i:AGE-(SECRET-KEY(-PQ)?|PLUGIN-[A-Z0-9-]{1,32})-1[A-Z0-9]{16,})"
     r"|(-----BEGIN [A-Z0-9 ]*PRIVATE KEY|PuTTY-User-Key-File-).*"
-    r"|(LS0tLS1CRUdJTi|QUdFLVNFQ1JFVC1LRVkt|b3BlbnNzaC1rZXktdjE)[A-Za-z0-9+/=]*",
+    r"|(LS0tLS1CRUdJTi|0tLS0tQkVHSU4g|tLS0tLUJFR0lOI|b3BlbnNzaC1rZXktdjE)[A-Za-z0-9+/=]*"
+    r"|(QUdFLVNFQ1JFVC1LRVkt|FHRS1TRUNSRVQtS0VZL|BR0UtU0VDUkVULUtFWS)[A-Za-z0-9+/=]*",
     re.DOTALL,
 )
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from etcd_backup.catalog import Backup, State, not_replaced, read_catalog
+from etcd_backup.catalog import Backup, State, not_replaced, read_catalog, require_any_manifest
 from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, RejectedError, StoreError
 from etcd_backup.layout import EXPIRED, MANIFEST, RESTORE_TEST, BackupPath, split_key
 from etcd_backup.manifest import read_manifest
@@ -49,6 +49,7 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
     Raises NotFoundError if there is nothing at `path`, and RefusedError if the path fits several clusters.
     """
     backups, listing = read_catalog(store, path)
+    require_any_manifest(backups)
     ours = [found[0] for item in listing.objects if (found := split_key(item.key))]
     clusters = sorted({f"{backup.cluster}/{backup.uid}" for backup in ours})
     if not clusters:
@@ -57,7 +58,8 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
         raise RefusedError(f"{path} is not exactly one cluster: name one of {', '.join(clusters)}")
     unneeded = [backup for backup in expired(backups, policy, listing.time) if str(backup) not in keep_paths]
     unreadable = {backup.path for backup in backups if backup.unreadable}  # each may be the newest verified one
-    unneeded = [backup for backup in unneeded if backup not in unreadable]
+    doubtful = _doubtful(backups)
+    unneeded = [] if doubtful else [backup for backup in unneeded if backup not in unreadable]
     marked = {
         found[0]: item.modified
         for item in listing.objects
@@ -69,6 +71,7 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
     warnings = [
         f"{each.path} stays, because it can't be read: {each.unreadable}" for each in backups if each.unreadable
     ]
+    warnings += (f"all backups stay until {each} can be read, or a newer one is verified" for each in doubtful[:1])
     try:
         unfinished = [upload for upload in store.uploads(f"{path}/") if split_key(upload[0])]
     except RejectedError as error:  # this permission is for the whole bucket, so not every user gets it
@@ -95,6 +98,13 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
         kept=tuple(backup.path.name for backup in backups if backup.path not in unneeded),
         warnings=tuple(warnings),
     )
+
+
+def _doubtful(backups: Sequence[Backup]) -> list[BackupPath]:
+    """The backups that can't be read and may protect others: by a failed test, or as the first after a restore."""
+    readable = [each for each in backups if each.manifest is not None and each.unreadable is None]
+    newest = next((each for each in (*(it for it in readable if it.state is State.VERIFIED), *readable)), None)
+    return [each.path for each in backups if each.unreadable and (newest is None or each.may_be_newer_than(newest))]
 
 
 def delete(store: Store, path: str, *, force: bool) -> Backup:

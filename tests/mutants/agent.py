@@ -29,15 +29,15 @@ ALL = (
             "backup.may_be_newer_than(newest) and not isinstance(error, ArchivedError)",
             "False",
         ),
+        ("a backup whose test can't be read isn't chosen", "if backup is newest:", "if False:"),
+        ("no backup is chosen while an answer is missing", "elif not isinstance(error, RejectedError):", "elif False:"),
         ("unreadable backups aren't called damaged", "            raise error\n", "            continue\n"),
     ),
     *mutations(
         f"{_AGENT}/prune.py",
-        (
-            "a backup whose test can't be read isn't pruned",
-            "    unneeded = [backup for backup in unneeded if backup not in unreadable]",
-            "    del unreadable",
-        ),
+        ("a backup whose test can't be read isn't pruned", " if backup not in unreadable]", "]"),
+        ("an unreadable backup may protect others", "unneeded = [] if doubtful else ", "unneeded = "),
+        ("prune fails without any manifest", "    require_any_manifest(backups)\n", ""),
         (
             "data stays if its manifest can't be read",
             "StoreError):\n        return True",

@@ -1,6 +1,7 @@
 """Each store of the guide works with the guide's permissions, as far as its profile imitates it."""
 
 import json
+import time
 import uuid
 from dataclasses import replace
 from datetime import timedelta
@@ -52,7 +53,9 @@ def test_backups_are_saved_tested_fetched_pruned_and_deleted(name, server, proxy
 
 @pytest.mark.parametrize("refusal", [KMS, ARCHIVED], ids=["KMS", "archived"])
 def test_a_manifest_that_the_store_does_not_return_affects_only_its_backup(refusal, location, store, proxy):
-    paths = [add(store, name) for name in DAYS[:3]]
+    paths = [add(store, DAYS[0])]
+    time.sleep(1)  # only the store's time, in seconds, shows that an unreadable backup is older
+    paths += [add(store, name) for name in DAYS[1:3]]
     proxy.profile = Profile(unreadable={f"{location.prefix}/{paths[0]}/manifest.json": refusal})
     through = replace(location, endpoint_url=proxy.url)
     listed = run(through, "list")

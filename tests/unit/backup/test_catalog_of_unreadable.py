@@ -9,7 +9,7 @@ from tests.unit.backup.memory_store import MemoryStore
 ERRORS = [ArchivedError("archived"), RejectedError("denied"), StoreError("no answer")]
 
 
-@pytest.mark.parametrize("error", ERRORS, ids=str)
+@pytest.mark.parametrize("error", ERRORS[:2], ids=str)
 def test_an_older_manifest_that_cannot_be_read_leaves_the_others_usable(error):
     store = MemoryStore()
     old, new = store.add(1), store.add(2)
@@ -46,10 +46,22 @@ def test_a_cluster_whose_only_backup_cannot_be_read_is_neither_missing_nor_damag
         find(store, "shop/orders")
 
 
-def test_a_restore_test_that_cannot_be_read_proves_nothing():
+def test_an_older_manifest_without_an_answer_may_show_that_the_cluster_started_over():
     store = MemoryStore()
-    store.errors[f"{store.add(1, verified=True)}/restore-test.json"] = ArchivedError("archived")
-    assert find(store, "shop/orders")[0].state == "Untested"
+    old, new = store.add(1), store.add(2)
+    store.errors[f"{old}/manifest.json"] = StoreError("no answer")
+    with pytest.raises(StoreError, match=f"{old} can't be read, which may have other data than {new}"):
+        find(store, "shop/orders")
+    assert find(store, new)[0].state == "Untested"
+
+
+@pytest.mark.parametrize("error", ERRORS, ids=str)
+def test_a_backup_whose_restore_test_cannot_be_read_is_not_chosen_as_untested(error):
+    store = MemoryStore()
+    store.add(1, verified=True)
+    store.errors[f"{store.add(2, verified=True)}/restore-test.json"] = error
+    with pytest.raises(StoreError, match="which may have failed"):
+        find(store, "shop/orders")
 
 
 def test_many_archived_backups_are_listed_but_many_missing_answers_are_a_failure_of_the_store():

@@ -162,3 +162,9 @@ def test_a_context_that_no_manifest_can_hold_is_refused():
 @pytest.mark.parametrize("name", ["storage-plugin-controller", "image-secret-key-rotation", "age-secret-key-1.txt"])
 def test_a_name_is_not_mistaken_for_a_private_key(name):
     assert not has_private_key(name)
+
+
+@pytest.mark.parametrize("key", [str(AGE), CA.key.decode()], ids=["age", "PEM"])
+@pytest.mark.parametrize("comment", ["#\n", "# \n", "#  \n"])
+def test_a_key_in_base64_is_recognized_after_a_comment_of_any_length(key, comment):
+    assert has_private_key(base64.b64encode(f"{comment}{key}".encode()).decode())

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_backup.errors import ArchivedError, RefusedError, StoreError
+from etcd_backup.errors import ArchivedError, RefusedError, RejectedError, StoreError
 from etcd_backup.prune import delete, prune
 from etcd_backup.retention import Policy
 from tests.unit.backup.memory_store import MemoryStore
@@ -21,6 +21,25 @@ def test_a_backup_that_cannot_be_read_stays_whole_and_others_are_pruned(file):
         store.wait(2)
     assert set(store.objects) == {key for key in before if not key.startswith(old)}
     assert pruned.warnings == (f"{unreadable} stays, because it can't be read: archived",)
+
+
+@pytest.mark.parametrize("file", ["manifest.json", "restore-test.json"])
+def test_nothing_expires_while_a_backup_after_the_newest_verified_one_cannot_be_read(file):
+    store = MemoryStore()
+    old, _, unreadable, _ = store.add(1), store.add(2, verified=True), store.add(3, verified=True), store.add(4)
+    store.errors[f"{unreadable}/{file}"] = RejectedError("denied")
+    pruned = prune(store, "shop/orders", Policy(last=1), dry_run=False)
+    assert pruned.expired == ()
+    assert f"all backups stay until {unreadable} can be read, or a newer one is verified" in pruned.warnings
+    store.add(5, verified=True)
+    assert old in map(str, prune(store, "shop/orders", Policy(last=1), dry_run=False).expired)
+
+
+def test_prune_fails_if_the_store_returns_no_manifest():
+    store = MemoryStore()
+    store.errors = {f"{store.add(day)}/manifest.json": RejectedError("denied") for day in (1, 2)}
+    with pytest.raises(StoreError, match="denied"):
+        prune(store, "shop/orders", Policy(last=1), dry_run=False)
 
 
 def test_data_stays_if_its_manifest_is_neither_listed_nor_readable():
