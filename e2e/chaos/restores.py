@@ -65,7 +65,8 @@ class Restores:
         self.check()
         store = Store(self.target.kube, self.target.namespace)
         store.start(self.cluster)
-        path = back_up(self.target, name, storeName=store.name, restoreTest=False)["path"]
+        self.target.change(backup={"storeName": store.name})
+        path = back_up(self.target, name, restoreTest=False)["path"]
         self._begun = EtcdRestore(self.target, name).apply(backup={"storeName": store.name, "path": path})
 
     def from_volumes(self) -> None:

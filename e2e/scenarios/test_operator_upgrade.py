@@ -181,10 +181,11 @@ def _has_the_names_of(release, cluster):
 
 def _new_pods_have_the_settings_of_the_manifest(cluster):
     """Change a setting of a cluster with one member, and check that its Pod is recreated with all the others."""
+    (member,) = cluster.members()
     cluster.change(etcd={"snapshotCount": 5000})
 
     def check():
-        (pod,) = cluster.pods()
+        pod = cluster.pod(member)
         wanted = {"--snapshot-count=5000", "--heartbeat-interval=200", "--election-timeout=2000"}
         assert wanted <= set(pod["spec"]["containers"][0]["args"])
 
