@@ -61,6 +61,9 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 52
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z0-9.-]+$')
+                      message: use the name of an EtcdCluster in this namespace, in lower case and without the namespace
                 clusterID:
                   description: |-
                     The cluster to replace: status.clusterID of the EtcdCluster. The restored cluster has another ID, so
@@ -92,7 +95,7 @@ spec:
                         - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._:+=@,-]*(/[A-Za-z0-9_][A-Za-z0-9._:+=@,-]*)*$')
                           message: >-
                             use the status.path of an EtcdBackup: a path without the bucket's name, the prefix and a
-                            leading "/"
+                            "/" at either end
                     skipHashCheck:
                       description: |-
                         Whether to restore a file that doesn't end with etcd's hash, such as a copy of member/snap/db. It may

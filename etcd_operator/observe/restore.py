@@ -131,7 +131,8 @@ async def read_store(
     try:
         return StoreSpec.parse((await kube.get(Kind.STORE, cluster.namespace, name))["spec"])
     except NotFound:
-        return Unknown(f"there is no EtcdBackupStore {name} in this namespace: create it, or correct storeName")
+        way = "correct storeName" if in_place is None else in_place.advice("storeName")
+        return Unknown(f"there is no EtcdBackupStore {name} in this namespace: create it, or {way}")
     except Refused as error:
         return Unknown(f"EtcdBackupStore {name}: {error.message}")
 

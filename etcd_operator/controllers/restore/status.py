@@ -43,7 +43,8 @@ def build_restore_status(observed: RestoreObservation) -> Json:
         return observed.status
     cluster = observed.cluster
     if cluster is None:
-        fields = _only(Phase.PENDING, f"there is no EtcdCluster {observed.spec.cluster_name} in this namespace")
+        way = "create it, or delete the EtcdRestore and apply one with another clusterName"
+        fields = _only(Phase.PENDING, f"there is no EtcdCluster {observed.spec.cluster_name} in this namespace: {way}")
     else:
         fields = _running(observed, cluster) or _complete(observed, cluster) or _not_begun(observed, cluster)
     reason = fields.pop("blocked", "")
@@ -88,7 +89,7 @@ def _complete(observed: RestoreObservation, cluster: Cluster) -> Json | None:
     entry = next((each for each in old.replaced if each.restore_uid == observed.meta.uid), None)
     if entry is None:
         return None
-    words = f"cluster {hex_id(entry.cluster_id)} is replaced, and clients can connect; its volumes are kept"
+    words = f"cluster {hex_id(entry.cluster_id)} is replaced, and clients can connect; its volumes were kept"
     fields = {
         **observed.status,
         **_only(Phase.COMPLETE, words),
@@ -178,7 +179,7 @@ def _lost(spec: RestoreSpec, restore: Restore, last_revision: int, *, is_verifie
         return f"writes after {restore.created_at}" + (f", at least {missing} revisions" if missing > 0 else "")
     if is_verified and missing > 0:
         return f"at least {missing} revisions"
-    return "nothing" if restore.volume.majority else "nothing known; the last writes may be"
+    return "nothing" if restore.volume.majority else "possibly the last writes"
 
 
 def _conditions(observed: RestoreObservation, fields: Json, blocked: str) -> list[Json]:

@@ -200,7 +200,8 @@ def backup_problem(
         return BlockReason.BACKUP_REJECTED, f"{words}; {settings.advice('path')} to another backup"
     if settings.in_place and path != settings.path:
         words = f"{settings.path} is not one backup, and the newest one may contain the mistake"
-        return BlockReason.BACKUP_REJECTED, f"{words}: {settings.advice('path')} to a whole path, such as {path}"
+        way = f"{settings.advice('path')} to the status.path of an EtcdBackup from before it"
+        return BlockReason.BACKUP_REJECTED, f"{words}: {way}"
     if found.encrypted and settings.identity_secret_name is None:
         words = f"{path} is encrypted: {settings.advice('identitySecretName')} to a Secret with the private key"
         return BlockReason.BACKUP_REJECTED, words

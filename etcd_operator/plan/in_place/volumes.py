@@ -16,6 +16,7 @@ from etcd_operator.plan.model import Blocker, Plan, save
 from etcd_operator.plan.restore_pods import next_step
 from etcd_operator.plan.rules.restore import first_record, new_revision
 from etcd_operator.record import Restore, SourceVolume
+from etcd_operator.resources.ownership import CLUSTER_ID
 from etcd_operator.resources.volume_pod import inspect_pod
 
 if TYPE_CHECKING:
@@ -78,7 +79,10 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
 def _no_claim(source: VolumeSource) -> str:
     if source.claim_name is not None:
         return f": {source.claim_name} is not a claim of this cluster or of an earlier one with its name"
-    return ": no claim has that ID in its label etcd-operator.dev/cluster-id; restore a backup instead"
+    return (
+        ": no claim has that ID. Delete the EtcdRestore, and in a new one use a whole ID from kubectl get pvc -L "
+        f"{CLUSTER_ID}, or a backup if the volumes are gone"
+    )
 
 
 def _survey(state: ClusterState, request: RestoreRequest, source: VolumeSource) -> _Survey:

@@ -47,6 +47,7 @@ def test_a_restore_gets_its_defaults_and_can_be_selected_by_its_cluster(server, 
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
+        ({"clusterName": "default/orders"}, "without the namespace"),
         ({"clusterID": None}, "spec.clusterID: Required value"),
         ({"clusterID": ID.upper()}, "in lower case hexadecimal digits"),
         ({"clusterID": "0d7c3a52-6a2c-4a3f-9d0e-2f5b8c1e7a90"}, "as in status.clusterID"),

@@ -91,7 +91,7 @@ def test_only_blockers_of_the_restore_are_reported_while_it_prepares():
     ("majority", "source", "last", "lost"),
     [
         (True, "7", 700, "nothing"),
-        (False, "7", 700, "nothing known; the last writes may be"),
+        (False, "7", 700, "possibly the last writes"),
         (False, "7", 703, "at least 3 revisions"),
         (False, "6", 703, "all writes to cluster 7"),
     ],
