@@ -21,6 +21,7 @@ from tests.builders import (
     START_CHECK,
     Stage,
     a_claim,
+    a_member_secret,
     a_meta,
     a_pod,
     an_observation,
@@ -199,6 +200,15 @@ def test_a_complete_restore_records_the_replaced_cluster():
     assert (record.accepts_clients, record.in_place, record.abandoned) == (True, None, old.abandoned)
     assert record.replaced == (Replaced(7, "uid-of-undo", "3.6.15", 0),)
     assert read_record(record_status(record)) == record
+
+
+def test_the_old_members_keep_their_secrets_while_the_new_cluster_has_a_quorum_but_no_clients():
+    observed = with_spec(an_observation(Stage.BOOTSTRAP_DISABLED, members=1), replicas=3)
+    observed = with_record(observed, restore=PREPARED.restore, joining=(FIRST, SECOND))
+    observed = having(observed, a_claim(C), a_member_secret(C, ""))
+    plan = decide(in_phase(observed, "Starting", MembershipRecord(voters=(C,), cluster_id=7), clusterID="7"))
+    assert phase_of(plan) == "Starting"
+    assert not [step for step in steps_of(plan) if step.endswith(C)]
 
 
 @pytest.mark.parametrize("restores", [(), (a_request(name="another"),)], ids=["deleted", "another one"])
