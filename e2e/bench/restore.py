@@ -185,16 +185,18 @@ def _add_learner(etcd: etcd_process.Cluster, folder: Path) -> float:
     began = time.monotonic()
     process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env={"PATH": os.defpath})
 
-    def promoted() -> float:
+    def changed(verb: str) -> float:
         try:
-            etcd.ctl("member", "promote", identifier)
+            etcd.ctl("member", verb, identifier)
         except subprocess.CalledProcessError as error:
             raise AssertionError(error.stderr) from error
         return time.monotonic() - began
 
     try:
-        return eventually(promoted, within=TIMEOUT, every=0.1)
+        seconds = eventually(lambda: changed("promote"), within=TIMEOUT, every=0.1)
+        # etcd refuses to remove one of two voters until they have been connected for 5 s.
+        eventually(lambda: changed("remove"), within=TIMEOUT)
+        return seconds
     finally:
-        etcd.ctl("member", "remove", identifier)
         process.kill()
         process.wait()
