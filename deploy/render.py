@@ -9,7 +9,7 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from deploy import status_page, versions_page
+from deploy import metrics_page, status_page, versions_page
 from e2e.cluster import binaries
 
 ROOT = Path(__file__).parents[1]
@@ -51,6 +51,7 @@ def write() -> None:
     INSTALL.write_text(rendered(binaries.ensure("helm")))
     versions_page.PAGE.write_text(versions_page.rendered())
     status_page.PAGE.write_text(status_page.rendered())
+    metrics_page.PAGE.write_text(metrics_page.rendered())
 
 
 if __name__ == "__main__":

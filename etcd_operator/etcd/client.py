@@ -72,9 +72,9 @@ class Status:
     """A member's own status, obtained without asking the others.
 
     `leader_id` is 0 if the member knows no leader. `version` is that of the server. `db_size` is the size on disk in
-    bytes. `errors` are etcd's messages: active alarms and "etcdserver: no leader". `storage_version` is the lowest
-    version that can open the data, such as "3.6.0", and `downgrade_to` the version for which etcd is preparing the
-    data. Both are empty if unknown, as always with 3.5.
+    bytes, and `db_size_in_use` that without free pages. `errors` are etcd's messages: active alarms and "etcdserver: no
+    leader". `storage_version` is the lowest version that can open the data, such as "3.6.0", and `downgrade_to` the
+    version for which etcd is preparing the data. Both are empty if unknown, as always with 3.5.
     """
 
     cluster_id: int
@@ -90,6 +90,7 @@ class Status:
     errors: tuple[str, ...]
     storage_version: str = ""
     downgrade_to: str = ""
+    db_size_in_use: int = 0
 
     @property
     def alarms(self) -> tuple[str, ...]:

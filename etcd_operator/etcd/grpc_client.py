@@ -89,6 +89,7 @@ class GrpcEtcdClient:
             revision=reply.header.revision,
             version=reply.version,
             db_size=reply.dbSize,
+            db_size_in_use=reply.dbSizeInUse,
             is_learner=reply.isLearner,
             errors=tuple(reply.errors),
             storage_version=reply.storageVersion,

@@ -1,6 +1,6 @@
 """Issues a cluster's certificates. Each cluster has two CAs: one for peers and one for clients."""
 
-from etcd_operator.pki.check import Reissue, ca_problem, reissue_reason, renew_at
+from etcd_operator.pki.check import Reissue, ca_problem, expires_at, reissue_reason, renew_at
 from etcd_operator.pki.issue import (
     CA_LIFETIME,
     LEAF_LIFETIME,
@@ -22,6 +22,7 @@ __all__ = [
     "Reissue",
     "bundle",
     "ca_problem",
+    "expires_at",
     "fresh",
     "issue",
     "new_ca",

@@ -33,6 +33,14 @@ def renew_at(certificate: bytes) -> datetime:
     return not_before + (not_after - not_before) * 2 / 3
 
 
+def expires_at(certificate: bytes) -> datetime | None:
+    """Return when a certificate (PEM) expires; None if it can't be read."""
+    try:
+        return _lifetime(certificate)[1]
+    except ValueError:
+        return None
+
+
 def reissue_reason(
     leaf: KeyPair,
     profile: Profile,

@@ -1,8 +1,8 @@
-"""Prometheus metrics of the operator and of each cluster."""
+"""The Prometheus metrics of the operator and of each cluster. docs/reference/metrics.md is generated from them."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
@@ -13,97 +13,120 @@ if TYPE_CHECKING:
 
 _CLUSTER = ("namespace", "cluster")
 
+Metric = TypeVar("Metric", Counter, Gauge)
+
 
 class Metrics:
-    """The operator's metrics, in their own registry."""
+    """The operator's metrics, in their own registry. `labels` has the label names of each metric."""
 
     def __init__(self) -> None:
         self.registry = CollectorRegistry()
-        self.leader = Gauge("etcd_operator_leader", "1 while this replica holds the Lease", registry=self.registry)
-        self.reconciles = Counter(
-            "etcd_operator_reconciles", "Reconciles by outcome", (*_CLUSTER, "outcome"), registry=self.registry
+        self.labels: dict[Counter | Gauge | Histogram, tuple[str, ...]] = {}
+        self._define_state()
+        self._define_backups()
+        self._define_operator()
+        renamed = (self.leader, self.reconciles, self.reconcile_seconds, self.api_requests, self.failure_tolerance)
+        self.registry.register(DeprecatedMetrics(*renamed))
+
+    def _define_state(self) -> None:
+        gauge = self._gauge
+        self.phase = gauge("phase", "1 for the current phase", "phase")
+        self.members = gauge("members", "How many members are in this phase", "phase")
+        self.failure_tolerance = gauge(
+            "failure_tolerance",
+            "How many more voters may fail before the quorum is lost. Negative without a quorum. Absent before "
+            "bootstrap and during hibernation",
+        )
+        self.progressing = gauge("progressing", "1 while the operator changes something, or waits for the result")
+        self.restoring = gauge("restoring", "1 while the cluster is restored, or an EtcdRestore prepares that")
+        self.data_rolled_back = gauge("data_rolled_back", "1 while the condition DataRolledBack is True")
+        self.blocked = gauge("blocked", "How many actions are blocked")
+        self.blocked_reason = gauge("blocked_reason", "1 while an action is blocked for this reason", "reason")
+        self.warning = gauge("warning", "1 while the status has a warning with this reason", "reason")
+        self.alarm = gauge(
+            "alarm", "1 while etcd has raised the alarm NOSPACE or CORRUPT. Absent while no member responds", "alarm"
+        )
+        self.database_bytes = gauge("database_size_bytes", "The largest database file of a member that responds")
+        self.in_use_bytes = gauge("database_in_use_bytes", "The largest database without its free pages")
+        self.quota_bytes = gauge("quota_bytes", "The smallest quota of a voter")
+        self.volume_bytes = gauge("volume_size_bytes", "The smallest volume of a voter")
+        self.certificate_expiry = gauge(
+            "certificate_expiry_timestamp_seconds",
+            "When the first certificate of a kind expires: peer-ca, client-ca, peer, server, client or operator",
+            "certificate",
+        )
+        self.leader_changes, self.planned_leader_changes, self.unplanned_leader_changes = (
+            self._define(Counter, f"cluster_{name}", meaning, *_CLUSTER)
+            for name, meaning in (
+                ("leader_changes", "Changes of etcd's leader that the operator has seen. Absent until the first one"),
+                ("planned_leader_changes", "Those that the operator requested, or that followed the deletion of a Pod"),
+                ("unplanned_leader_changes", "All other changes of the leader"),
+            )
+        )
+        self.observed = gauge("observed_timestamp_seconds", "When the operator last observed the cluster")
+        self.status_stale = gauge("status_stale", "1 while the status can't be saved and shows an older state")
+
+    def _define_backups(self) -> None:
+        gauge = self._gauge
+        self.backup_healthy = gauge("backup_healthy", "1 if the condition BackupHealthy is True, otherwise 0")
+        self.backup_state = gauge("backup_state", "1 for the reason of the condition BackupHealthy", "reason")
+        self.last_backup = gauge("last_backup_timestamp_seconds", "When the newest backup was stored")
+        self.last_tested_backup = gauge(
+            "last_tested_backup_timestamp_seconds", "When the newest backup that passed a restore test was stored"
+        )
+        self.backup_seconds = gauge("backup_duration_seconds", "How long it took to save the newest backup")
+        self.backup_bytes = gauge("backup_size_bytes", "The size of the newest backup in the store")
+        self.restore_seconds = gauge(
+            "backup_restore_seconds", "How long the last successful restore test took, download included"
+        )
+
+    def _define_operator(self) -> None:
+        self.leader = self._define(Gauge, "leader", "1 while this replica holds the Lease")
+        self.reconciles = self._define(
+            Counter,
+            "reconciles",
+            "Reconciles of a cluster and of its EtcdBackups. The outcome is done or failed",
+            *_CLUSTER,
+            "outcome",
         )
         self.reconcile_seconds = Histogram(
             "etcd_operator_reconcile_duration_seconds",
-            "Duration of a reconcile",
+            "How long a reconcile takes, in buckets from 10 ms to 10 s",
             buckets=(0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10),
             registry=self.registry,
         )
-        self.steps = Counter(
-            "etcd_operator_steps", "Steps by kind and outcome", (*_CLUSTER, "kind", "outcome"), registry=self.registry
+        self.labels[self.reconcile_seconds] = ()
+        self.steps = self._define(
+            Counter,
+            "steps",
+            "Changes that the operator tried to make. The kind is the type of the step, such as Patch or WriteSecret",
+            *_CLUSTER,
+            "kind",
+            "outcome",
         )
-        self.api_requests = Counter(
-            "etcd_operator_api_requests",
-            "Requests to the API server; code 0 is no answer",
-            ("verb", "resource", "code"),
-            registry=self.registry,
+        self.api_requests = self._define(
+            Counter,
+            "api_requests",
+            "Requests to the API server, except for watches. The code is the HTTP status, or 0 without a response",
+            "verb",
+            "resource",
+            "code",
         )
-        self.failure_tolerance = Gauge(
-            "etcd_operator_cluster_failure_tolerance",
-            "How many more voters may fail before the quorum is lost; negative when it is lost",
-            _CLUSTER,
-            registry=self.registry,
-        )
-        self.leader_changes = Counter(
-            "etcd_operator_cluster_leader_changes", "Changes of etcd's leader seen", _CLUSTER, registry=self.registry
-        )
-        self.status_stale = Gauge(
-            "etcd_operator_cluster_status_stale",
-            "1 while the status can't be saved and therefore shows an older state",
-            _CLUSTER,
-            registry=self.registry,
-        )
-        self.backup_healthy = Gauge(
-            "etcd_operator_cluster_backup_healthy",
-            "1 if there are recent backups, and one of them was restored to test it",
-            _CLUSTER,
-            registry=self.registry,
-        )
-        self.last_backup = Gauge(
-            "etcd_operator_cluster_last_backup_timestamp_seconds",
-            "When the newest backup was stored; without one, when the cluster was created",
-            _CLUSTER,
-            registry=self.registry,
-        )
-        self.last_tested_backup = Gauge(
-            "etcd_operator_cluster_last_tested_backup_timestamp_seconds",
-            "When the newest backup that passed a restore test was stored; without one, when the cluster was created",
-            _CLUSTER,
-            registry=self.registry,
-        )
-        self.backup_seconds, self.backup_bytes, self.restore_seconds = (
-            Gauge(f"etcd_operator_cluster_backup_{name}", meaning, _CLUSTER, registry=self.registry)
-            for name, meaning in (
-                ("duration_seconds", "How long the last backup took to save"),
-                ("size_bytes", "What the last backup takes in the store"),
-                ("restore_seconds", "How long the last successful restore test took, download included"),
-            )
-        )
-        self.blocked = Gauge(
-            "etcd_operator_cluster_blocked", "How many actions are blocked", _CLUSTER, registry=self.registry
-        )
-        renamed = (self.leader, self.reconciles, self.reconcile_seconds, self.api_requests, self.failure_tolerance)
-        self.registry.register(DeprecatedMetrics(*renamed))
+
+    def _gauge(self, name: str, meaning: str, *labels: str) -> Gauge:
+        return self._define(Gauge, f"cluster_{name}", meaning, *_CLUSTER, *labels)
+
+    def _define(self, kind: type[Metric], name: str, meaning: str, *labels: str) -> Metric:
+        metric = kind(f"etcd_operator_{name}", meaning, labels, registry=self.registry)
+        self.labels[metric] = labels
+        return metric
 
     def on_call(self, verb: str, kind: Kind, code: int) -> None:
         """Count a request to the API server."""
         self.api_requests.labels(verb, kind.value.plural, str(code)).inc()
 
     def forget(self, namespace: str, cluster: str) -> None:
-        """Remove the series of a deleted cluster."""
-        metrics = (
-            self.reconciles,
-            self.steps,
-            self.failure_tolerance,
-            self.leader_changes,
-            self.status_stale,
-            self.backup_healthy,
-            self.last_backup,
-            self.last_tested_backup,
-            self.backup_seconds,
-            self.backup_bytes,
-            self.restore_seconds,
-            self.blocked,
-        )
-        for metric in metrics:
-            metric.remove_by_labels({"namespace": namespace, "cluster": cluster})
+        """Remove the series of a cluster that is deleted, or that another replica manages."""
+        for metric, labels in self.labels.items():
+            if "cluster" in labels:
+                metric.remove_by_labels({"namespace": namespace, "cluster": cluster})

@@ -126,7 +126,7 @@ class Reconciler(ABC, Generic[Observed]):
     async def execute(self, observed: Observed, step: Step) -> None:
         """Carry out one step. Raises KubeError, EtcdError or StaleStepError if it fails."""
 
-    def report(self, observed: Observed, blocked: tuple[Blocker, ...], *, saved: bool) -> None:
+    def report(self, observed: Observed, status: Json, *, saved: bool) -> None:
         """Called after each attempt to save the status, to update metrics and state that must survive a failed save."""
 
     async def reconcile(self) -> float:
@@ -142,8 +142,9 @@ class Reconciler(ABC, Generic[Observed]):
         decision = self.decide(observed, restricted=restricted)
         self._backoff.retain_only({_key(step) for step in decision.steps})
         blocked = (*self._backoff.blocks(self.timer()), *self._unanswered(), *decision.blocked)
-        saved = await self._save_status(decision, blocked)
-        self.report(observed, blocked, saved=saved)
+        status = decision.status(blocked)
+        saved = await self._save_status(decision, status)
+        self.report(observed, status, saved=saved)
         self._write_events(decision, decision.notes(blocked) if saved else self._unsaved_notes(decision, blocked))
         done = await self._act(observed, decision.steps if saved or restricted else ())
         if done or (saved and stale):
@@ -161,9 +162,9 @@ class Reconciler(ABC, Generic[Observed]):
         due = [seconds for seconds in tries if seconds is not None]
         return min(*due, requeue_after or REQUEUE_STABLE) if due else requeue_after
 
-    async def _save_status(self, decision: Decision, blocked: tuple[Blocker, ...]) -> bool:
+    async def _save_status(self, decision: Decision, status: Json) -> bool:
         """Save the status before the first step, so that the next reconcile can continue after a crash."""
-        changes = patch(decision.saved, decision.status(blocked))
+        changes = patch(decision.saved, status)
         return await self._status.save(self.kube, self.kind, self.namespace, decision.meta, changes, self.timer)
 
     def _unanswered(self) -> Iterator[Blocker]:

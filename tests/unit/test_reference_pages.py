@@ -7,6 +7,7 @@ from pathlib import Path
 
 import typer
 
+from deploy import metrics_page
 from etcd_operator import pki
 from etcd_operator.__main__ import app
 from etcd_operator.api import GROUP
@@ -41,6 +42,10 @@ def test_each_metric_is_listed_with_its_type_or_as_deprecated():
         else:
             current[name] = family.type
     assert {name: cells[0] for name, cells in rows_of(page, "etcd_operator_").items()} == current
+
+
+def test_the_page_on_metrics_is_up_to_date():
+    assert text_of("reference/metrics.md") == metrics_page.rendered(), "run python -m deploy.render"
 
 
 def test_each_flag_is_listed_with_its_default():

@@ -33,6 +33,7 @@ async def test_every_member_reports_the_same_cluster_and_leader(
         assert report.errors == ()
         assert not report.is_learner
         assert min(report.raft_term, report.raft_index, report.revision, report.db_size) > 0
+        assert 0 < report.db_size_in_use <= report.db_size
         assert report.raft_applied_index <= report.raft_index
 
 

@@ -9,14 +9,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_operator.api.times import timestamp
-from etcd_operator.controllers.cluster import ClusterReconciler
 from etcd_operator.observation import Unknown
 from etcd_operator.observe import parse
-from etcd_operator.runtime.events import Recorder
-from etcd_operator.runtime.metrics import Metrics
-from tests.builders import NOW, START_CHECK, Stage, an_observation, with_spec
+from tests.builders import NOW, Stage, an_observation, with_spec
 from tests.spec import backup_settings
-from tests.unit.fakes import FakeEtcd, FakeKube
+from tests.unit.controllers.measure import measured
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -45,21 +42,8 @@ def observed(*backups: Backup, **settings: Any) -> Observation:
 
 def metrics_after(*observations: Observation) -> dict[str, float]:
     """Return the backup metrics of an operator that has started and then made these observations."""
-    kube, metrics = FakeKube(), Metrics()
-    reconciler = ClusterReconciler(
-        kube=kube,
-        etcd=FakeEtcd(),
-        recorder=Recorder(kube, "test"),
-        metrics=metrics,
-        start_check=START_CHECK,
-        namespace="shop",
-        name="orders",
-        remaining=lambda: 10.0,
-    )
-    for observation in observations:
-        reconciler.report(observation, (), saved=True)
-    samples = (sample for family in metrics.registry.collect() for sample in family.samples if "backup" in sample.name)
-    return {sample.name.removeprefix("etcd_operator_cluster_"): sample.value for sample in samples}
+    found = measured(*observations).items()
+    return {name: value for name, value in found if "backup" in name and not name.startswith("backup_state")}
 
 
 def test_ages_count_from_the_creation_of_a_cluster_without_backups() -> None:

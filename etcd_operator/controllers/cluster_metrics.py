@@ -1,0 +1,161 @@
+"""Sets the metrics of one cluster from what the operator has observed.
+
+All label values are words of a fixed list. No label names a member, because members are replaced under new names.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.backup import RestoreTests
+from etcd_operator.api.conditions import ConditionType
+from etcd_operator.etcd.client import CORRUPT, NO_SPACE
+from etcd_operator.observation import Unknown
+from etcd_operator.pki import expires_at
+from etcd_operator.resources.names import Identity
+from etcd_operator.resources.secret import CERTIFICATE, PEER_CERTIFICATE, SERVER_CERTIFICATE
+from etcd_operator.resources.tuning import tuning
+from etcd_operator.status import health
+from etcd_operator.status.backups import backup_health
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from datetime import datetime
+
+    from prometheus_client import Gauge
+
+    from etcd_operator.api.cluster import Json
+    from etcd_operator.observation import Backup, Observation
+    from etcd_operator.runtime.metrics import Metrics
+
+    Series = tuple[Gauge, *tuple[str, ...]]
+    Samples = Iterator[tuple[Series, float | None]]
+
+
+@dataclass(slots=True)
+class ClusterMetrics:
+    """The series of one cluster. One that has no value any more is removed."""
+
+    _values: dict[Series, float] = field(default_factory=dict)
+    _backups: dict[Series, float] = field(default_factory=dict)
+    _leader: int = 0
+    _leader_pod: str = ""
+    _requested_leader: int = 0
+
+    def expect_leader(self, member_id: int) -> None:
+        """Note that the operator transfers leadership to this member."""
+        self._requested_leader = member_id
+
+    def measure(self, metrics: Metrics, observed: Observation, status: Json, *, stale: bool) -> None:
+        """Set all series. `status` is the one for `observed`, and `stale` whether it couldn't be saved."""
+        cluster = (observed.cluster.namespace, observed.cluster.meta.name)
+        if not isinstance(observed.backups, Unknown):
+            self._backups = _present(_of_backups(metrics, observed))
+        values = {
+            (metrics.status_stale,): int(stale),
+            (metrics.observed,): observed.at.timestamp(),
+            **self._backups,
+            **_present(_of_status(metrics, observed, status)),
+            **_present(_of_databases(metrics, observed)),
+            **_present(_of_certificates(metrics, observed)),
+        }
+        for gauge, *labels in self._values.keys() - values.keys():
+            gauge.remove(*cluster, *labels)
+        for series, value in values.items():
+            series[0].labels(*cluster, *series[1:]).set(value)
+        self._values = values
+        self._count_leaders(metrics, cluster, observed)
+
+    def _count_leaders(self, metrics: Metrics, cluster: tuple[str, str], observed: Observation) -> None:
+        # Both start at 0, so that `increase` sees the first change.
+        planned = metrics.planned_leader_changes.labels(*cluster)
+        unplanned = metrics.unplanned_leader_changes.labels(*cluster)
+        if not (leader := health.leader_id(observed)):
+            return
+        if self._leader and leader != self._leader:
+            stays = any(pod.meta.uid == self._leader_pod and not pod.meta.deleting for pod in observed.pods.values())
+            (unplanned if stays and leader != self._requested_leader else planned).inc()
+            metrics.leader_changes.labels(*cluster).inc()
+            self._requested_leader = 0
+        self._leader = leader
+        for name, view in observed.etcd.views.items():
+            if not isinstance(view.status, Unknown) and view.status.member_id == leader and name in observed.pods:
+                self._leader_pod = observed.pods[name].meta.uid
+
+
+def _present(samples: Samples) -> dict[Series, float]:
+    return {series: value for series, value in samples if value is not None}
+
+
+def _of_status(metrics: Metrics, observed: Observation, status: Json) -> Samples:
+    conditions = {each["type"]: each for each in status["conditions"]}
+    phase, blocked = status["phase"].partition(" ")[0], status["plan"]["blocked"]
+    yield (metrics.phase, phase), 1
+    yield (metrics.restoring,), int(phase == "Restoring" or "inPlace" in status)
+    for gauge, condition in (
+        (metrics.progressing, ConditionType.PROGRESSING),
+        (metrics.backup_healthy, ConditionType.BACKUP_HEALTHY),
+        (metrics.data_rolled_back, "DataRolledBack"),
+    ):
+        yield (gauge,), int(conditions.get(condition, {}).get("status") == "True")
+    yield (metrics.backup_state, conditions[ConditionType.BACKUP_HEALTHY]["reason"]), 1
+    yield (metrics.blocked,), len(blocked)
+    yield from (((metrics.blocked_reason, each["reason"]), 1) for each in blocked)
+    yield from (((metrics.warning, each["reason"]), 1) for each in status.get("warnings", ()))
+    phases = Counter(member["phase"] for member in status["members"])
+    yield from (((metrics.members, name), count) for name, count in phases.items())
+    state = health.health(observed)
+    if observed.cluster.record.bootstrapped and not health.is_hibernated(observed, state):
+        yield (metrics.failure_tolerance,), state.failure_tolerance
+
+
+def _of_databases(metrics: Metrics, observed: Observation) -> Samples:
+    statuses = [view.status for view in observed.etcd.views.values() if not isinstance(view.status, Unknown)]
+    if statuses:
+        yield (metrics.database_bytes,), max(each.db_size for each in statuses)
+        yield (metrics.in_use_bytes,), max(each.db_size_in_use for each in statuses)
+        yield from (((metrics.alarm, name), int(name in observed.etcd.alarms)) for name in (NO_SPACE, CORRUPT))
+    spec, claims = observed.cluster.spec, (observed.claims.get(name) for name in observed.cluster.record.voters)
+    volume = min((claim.capacity for claim in claims if claim is not None and claim.capacity), default=None)
+    yield (metrics.volume_bytes,), volume
+    if statuses:
+        yield (metrics.quota_bytes,), tuning(replace(spec, storage=replace(spec.storage, volume_bytes=volume))).quota
+
+
+def _of_certificates(metrics: Metrics, observed: Observation) -> Samples:
+    cluster = observed.cluster
+    identity, members = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), cluster.record.all_members
+    for kind, names, key in (
+        ("peer-ca", (identity.peer_ca_secret,), CERTIFICATE),
+        ("client-ca", (identity.client_ca_secret,), CERTIFICATE),
+        ("client", (identity.client_secret,), CERTIFICATE),
+        ("operator", (identity.operator_secret,), CERTIFICATE),
+        ("peer", members, PEER_CERTIFICATE),
+        ("server", members, SERVER_CERTIFICATE),
+    ):
+        secrets = (observed.secrets[name].data for name in names if name in observed.secrets)
+        ends = (end.timestamp() for data in secrets if key in data and (end := expires_at(data[key])))
+        yield (metrics.certificate_expiry, kind), min(ends, default=None)
+
+
+def _of_backups(metrics: Metrics, observed: Observation) -> Samples:
+    """Return times and sizes of the cluster's EtcdBackups.
+
+    Until there is a backup, ages count from the cluster's creation. An alert on the age then fires for a cluster that
+    never had a backup, but not for a new one.
+    """
+    backups, settings = backup_health(observed), observed.cluster.spec.backup
+    last, tested, created = backups.last, backups.last_tested, observed.cluster.created
+    expects_tests = settings is not None and settings.restore_test is not RestoreTests.NEVER
+    yield (metrics.last_backup,), _saved_at(last, default=created if settings else None)
+    yield (metrics.last_tested_backup,), _saved_at(tested, default=created if expects_tests else None)
+    yield (metrics.backup_seconds,), last.save_seconds if last else None
+    yield (metrics.backup_bytes,), last.stored_bytes if last else None
+    yield (metrics.restore_seconds,), tested.restore_seconds if tested else None
+
+
+def _saved_at(backup: Backup | None, *, default: datetime | None) -> float | None:
+    time = default if backup is None else backup.saved_at
+    return None if time is None else time.timestamp()

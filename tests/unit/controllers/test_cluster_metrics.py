@@ -1,0 +1,102 @@
+"""The metrics of a cluster answer what on-call asks, with a bounded number of series."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_operator import pki
+from etcd_operator.controllers.cluster_metrics import ClusterMetrics
+from tests.builders import (
+    IDENTITY,
+    MEMBERS,
+    NOW,
+    Stage,
+    a_member,
+    an_observation,
+    deleting,
+    having,
+    led_by,
+    not_responding,
+    reporting,
+    with_data,
+    with_spec,
+)
+from tests.unit.controllers.measure import measured
+
+A, B, C = MEMBERS[:3]
+STABLE = led_by(an_observation(Stage.STABLE), A)
+
+
+def test_a_healthy_cluster():
+    found = measured(reporting(STABLE, B, db_size=9000, db_size_in_use=4000, errors=()))
+    assert (
+        found.items()
+        >= {
+            "phase:Running": 1,
+            "members:Healthy": 3,
+            "failure_tolerance": 1,
+            "blocked": 0,
+            "progressing": 0,
+            "restoring": 0,
+            "data_rolled_back": 0,
+            "alarm:NOSPACE": 0,
+            "database_in_use_bytes": 4000,
+            "backup_state:NotConfigured": 1,
+            "observed_timestamp_seconds": NOW.timestamp(),
+            "planned_leader_changes_total": 0,
+            "unplanned_leader_changes_total": 0,
+        }.items()
+    )
+    assert 0 < found["database_size_bytes"] < found["quota_bytes"]
+
+
+def test_no_label_names_a_member():
+    assert not [name for name in measured(not_responding(STABLE, B)) if IDENTITY.name in name]
+
+
+def test_series_of_an_earlier_state_are_removed():
+    lost = not_responding(STABLE, A, B, C)
+    assert measured(lost).items() >= {"blocked_reason:NoQuorum": 1, "members:Unhealthy": 3}.items()
+    assert measured(lost, STABLE).keys() == measured(STABLE).keys()
+
+
+def test_alarms_and_sizes_are_absent_while_no_member_responds():
+    assert measured(reporting(STABLE, B, errors=("memberID:1 alarm:NOSPACE",)))["alarm:NOSPACE"] == 1
+    silent = measured(STABLE, not_responding(STABLE, A, B, C))
+    assert not [name for name in silent if name.startswith(("alarm", "database"))]
+
+
+def test_a_warning_is_a_series():
+    assert measured(with_spec(STABLE, resources={"limits": {"memory": "512m"}}))["warning:MemoryLimitTooLow"] == 1
+
+
+@pytest.mark.parametrize("kind", ["peer-ca", "client-ca", "peer", "server", "client", "operator"])
+def test_each_kind_of_certificate_has_its_expiry(kind):
+    lifetime = pki.CA_LIFETIME if kind.endswith("-ca") else pki.LEAF_LIFETIME
+    left = measured(STABLE)[f"certificate_expiry_timestamp_seconds:{kind}"] - NOW.timestamp()
+    assert left == pytest.approx(lifetime.total_seconds(), rel=0.05)
+
+
+def test_a_damaged_certificate_has_no_expiry():
+    damaged = having(STABLE, with_data(STABLE.secrets[IDENTITY.client_secret], {"tls.crt": b"nonsense"}))
+    assert "certificate_expiry_timestamp_seconds:client" not in measured(damaged)
+
+
+def changes(*observations, cluster=None):
+    found = measured(*observations, cluster=cluster)
+    return found["planned_leader_changes_total"], found["unplanned_leader_changes_total"]
+
+
+def test_an_election_is_an_unplanned_change():
+    assert changes(STABLE, led_by(STABLE, B)) == (0, 1)
+
+
+def test_a_requested_transfer_is_planned_once():
+    cluster = ClusterMetrics()
+    cluster.expect_leader(a_member(B).id)
+    assert changes(STABLE, led_by(STABLE, B), STABLE, led_by(STABLE, B), cluster=cluster) == (1, 2)
+
+
+def test_a_change_after_the_deletion_of_the_leaders_pod_is_planned():
+    drained = having(led_by(STABLE, B), replace(STABLE.pods[A], meta=deleting(STABLE.pods[A].meta)))
+    assert changes(STABLE, drained) == (1, 0)
