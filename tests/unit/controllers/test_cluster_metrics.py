@@ -55,7 +55,7 @@ def test_no_label_names_a_member():
 
 
 def test_series_of_an_earlier_state_are_removed():
-    lost = not_responding(STABLE, A, B, C)
+    lost = not_responding(STABLE)
     assert measured(lost).items() >= {"blocked_reason:NoQuorum": 1, "members:Unhealthy": 3}.items()
     assert measured(lost, STABLE).keys() == measured(STABLE).keys()
 
