@@ -7,14 +7,12 @@ import re
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
-from etcd_operator.agent_api.untrusted import printable
 from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.cluster import ClusterSpec, Json
 from etcd_operator.api.times import duration
 from etcd_operator.format1 import read as format1
 from etcd_operator.observation import Backup, Budget, Cause, Claim, Cluster, Meta, Node, Pod, Problem, Secret, Service
-from etcd_operator.observe.corruption import corruption_reason
-from etcd_operator.observe.termination_message import exit_reason
+from etcd_operator.observe.container_problem import container_problem
 from etcd_operator.record import read_record
 from etcd_operator.resources.backup import BEFORE_VERSION, SLOT
 from etcd_operator.resources.ownership import CLUSTER_UID, MEMBER, TRAFFIC_STOPPED_AT
@@ -22,25 +20,13 @@ from etcd_operator.resources.pod import (
     ETCD_CONTAINER,
     INITIAL_CLUSTER_VARIABLE,
     START_CHECK_CONTAINER,
-    START_COMMAND,
     VERSION_CONTAINER,
 )
 from etcd_operator.resources.quantity import whole_number
-from etcd_operator.startcheck.check import ExitCode, verdict_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-IMAGE_TROUBLE = frozenset(
-    {
-        "ErrImagePull",
-        "ImagePullBackOff",
-        "InvalidImageName",
-        "ErrImageNeverPull",
-        "RegistryUnavailable",
-        "ImageInspectError",
-    }
-)
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 """Kubernetes' annotation on a claim: the node for which the volume was created."""
 
@@ -49,17 +35,11 @@ GROWTH = frozenset({"Resizing", "FileSystemResizePending", "ControllerResizeErro
 
 PEERS_FLAG = "--peers="
 
-NOT_NAMED = "couldn't find local name"
-"""etcd's message on an empty directory if `--initial-cluster` doesn't name the member."""
-
 OWN_CONTAINERS = frozenset({ETCD_CONTAINER, VERSION_CONTAINER, START_CHECK_CONTAINER})
 """All others were injected, for example by a service mesh, and say nothing about etcd."""
 
 KUBELET_UNREADY = frozenset({"ContainersNotReady", "ReadinessGatesNotReady"})
 """The kubelet's reasons for `Ready=False`. A node controller gives none."""
-
-START_TROUBLE = frozenset({"CrashLoopBackOff", "RunContainerError", "StartError"})
-CONFIG_TROUBLE = frozenset({"CreateContainerConfigError", "CreateContainerError"})
 
 _PHASES = {str(phase): phase for phase in BackupPhase}
 
@@ -331,58 +311,9 @@ def _unready(status: Json, ready: Json) -> str:
 
 def _container_problems(containers: list[Json]) -> Iterator[Problem]:
     for container in containers:
-        problem = _container_problem(container)
+        problem = container_problem(container)
         if problem is not None and not _is_own(container):
             named = problem.cause is Cause.CRASHING
             problem = Problem(Cause.INJECTED, problem.message if named else f"{container['name']}: {problem.message}")
         if problem is not None:
             yield problem
-
-
-def _container_problem(container: Json) -> Problem | None:
-    name, state = container["name"], container.get("state", {})
-    waiting, last = state.get("waiting", {}), container.get("lastState", {}).get("terminated", {})
-    reason = waiting.get("reason", "")
-    # After a node reboot, the last exit doesn't matter: the container waits for its turn, not for the backoff.
-    ended = state.get("terminated") or (last if reason in START_TROUBLE else {})
-    # The kubelet's backoff message comes last, because it hides the cause and changes each time.
-    said = ended.get("message") or ended.get("reason") or waiting.get("message") or reason
-    if problem := _of_data(name, ended, f"{said} {waiting.get('message', '')}"):
-        return problem
-    if reason in IMAGE_TROUBLE:
-        return Problem(Cause.IMAGE, f"{container['image']}: {waiting.get('message', reason)}")
-    if reason in CONFIG_TROUBLE:
-        return Problem(Cause.CONTAINER_CONFIG, said)
-    return Problem(Cause.CRASHING, _end(name, ended)) if ended.get("exitCode") else None
-
-
-def _end(container: str, ended: Json) -> str:
-    """Return how a container exited. A specific reason such as OOMKilled needs no message."""
-    reason = ended.get("reason", "Error")
-    word = reason if reason not in {"Error", "StartError"} else exit_reason(ended.get("message", ""))
-    return f"{container} exited with {ended['exitCode']}" + (f": {word}" if word else "")
-
-
-def _of_data(container: str, ended: Json, words: str) -> Problem | None:
-    """Return what an exit says about the member's data.
-
-    Only the start check can prove that it is gone, and only etcd's own messages that it is corrupt. If etcd can't be
-    started through the link on the volume, or finds no log, the volume needs a check: an unreadable volume or an image
-    without etcd can cause that, too.
-    """
-    message = ended.get("message", "")
-    if container == START_CHECK_CONTAINER and ended.get("exitCode") == ExitCode.DATA_LOST:
-        return Problem(Cause.DATA_LOST, _verdict(message))
-    if container != ETCD_CONTAINER:
-        return None
-    if START_COMMAND in words and "no such file" in words.lower():
-        return Problem(Cause.VOLUME_CHECK_PENDING, "the link that starts etcd is missing on the volume")
-    if NOT_NAMED in words:
-        return Problem(Cause.VOLUME_CHECK_PENDING, "etcd finds no write-ahead log, and may not start without one")
-    damaged = corruption_reason(message)
-    return Problem(Cause.DATA_CORRUPTED, damaged) if damaged else None
-
-
-def _verdict(message: str) -> str:
-    verdict = verdict_of(message)
-    return printable(verdict.message) if verdict else "the start check found no data"

@@ -14,6 +14,7 @@ from etcd_operator.api.backup import StoreSpec
 from etcd_operator.kube.errors import NotFound, Refused
 from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
 from etcd_operator.observe import parse
+from etcd_operator.observe.container_problem import CONFIG_TROUBLE, IMAGE_TROUBLE
 from etcd_operator.observe.containers import container_error, report_of, unscheduled
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.restore_pod import (
@@ -110,9 +111,9 @@ def _problem(status: Json, own: dict[str, Json]) -> Problem | None:
     for container in own.values():
         waiting = container.get("state", {}).get("waiting", {})
         reason, message = waiting.get("reason"), waiting.get("message", "")
-        if reason in parse.IMAGE_TROUBLE:
+        if reason in IMAGE_TROUBLE:
             return Problem(Cause.IMAGE, f"{container['image']}: {message or reason}")
-        if reason in parse.CONFIG_TROUBLE:
+        if reason in CONFIG_TROUBLE:
             return Problem(Cause.CONTAINER_CONFIG, message or reason)
     return None
 
