@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from etcd_backup.cli import _document
 from etcd_backup.console import Console, Output
 from etcd_backup.manifest import DataObject, Snapshot, Source
+from etcd_backup.results import document_of
 from tests.unit.backup.backups import backup
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ def test_a_manifest_with_the_longest_possible_names_fits(tmp_path: Path, capsys:
         recipients=("age1" + "q" * 58,) * 16,
         context={"spec": {"replicas": 3}},
     )
-    assert len(report(tmp_path, {**_document(saved), "created": True})) < MAX_BYTES
+    assert len(report(tmp_path, {**document_of(saved), "created": True})) < MAX_BYTES
     capsys.readouterr()
 
 

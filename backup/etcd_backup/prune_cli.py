@@ -1,0 +1,78 @@
+"""The commands that delete backups."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+import click
+
+from etcd_backup.command import combined, command
+from etcd_backup.common_options import with_store
+from etcd_backup.layout import checked_path
+from etcd_backup.lookup import folder_of
+from etcd_backup.retention import Policy
+
+if TYPE_CHECKING:
+    from etcd_backup.console import Console
+    from etcd_backup.store import Store
+
+
+@command
+@with_store
+@click.argument("path")
+@click.option("--force", is_flag=True, help="Also if it is the newest verified backup of its cluster.")
+def delete(console: Console, store: Store, path: str, *, force: bool) -> None:
+    """Delete one backup, which PATH names in full."""
+    from etcd_backup import prune as pruning
+
+    backup = pruning.delete(store, folder_of(path), force=force)
+    console.result({"deleted": [str(backup.path)]}, f"Deleted {backup.path}")
+
+
+@command
+@with_store
+@click.argument("path")
+@combined(
+    click.option("--keep-last", type=click.IntRange(0), default=0, help="Keep the newest N."),
+    *(
+        click.option(
+            f"--keep-{period}", type=click.IntRange(0), default=0, help=f"Keep the newest of each of N {unit}."
+        )
+        for period, unit in (("hourly", "hours"), ("daily", "days"), ("weekly", "weeks"), ("monthly", "months"))
+    ),
+    click.option("--keep-all", is_flag=True, help="Keep all but those that were saved with --keep, after that time."),
+    click.option("--keep-path", multiple=True, help="Keep the backup with this whole path, whatever the policy."),
+    click.option("--dry-run", is_flag=True, help="Only show what would be deleted."),
+)
+def prune(
+    console: Console, store: Store, path: str, *, keep_all: bool, keep_path: tuple[str, ...], dry_run: bool, **keep: int
+) -> None:
+    """Delete the backups of a cluster that no --keep option has covered for six hours.
+
+    The newest backup and the newest verified one always stay.
+    """
+    from etcd_backup import prune as pruning
+
+    counts = {name.removeprefix("keep_"): count for name, count in keep.items()}
+    policy = Policy(last=sys.maxsize) if keep_all else Policy(**counts)
+    keep_paths = [checked_path(each.strip("/"), what="--keep-path") for each in keep_path]
+    pruned = pruning.prune(store, folder_of(path), policy, dry_run=dry_run, keep_paths=keep_paths)
+    document = {
+        "dryRun": dry_run,
+        "deleted": [str(backup) for backup in pruned.backups],
+        "expired": [str(backup) for backup in pruned.expired],
+        "leftovers": list(pruned.leftovers),
+        "unfinishedUploads": list(pruned.uploads),
+        "kept": list(pruned.kept),
+        "warnings": list(pruned.warnings),
+    }
+    for warning in pruned.warnings:
+        console.note(f"Warning: {warning}")
+    verb = "Would delete" if dry_run else "Deleted"
+    lines = [f"{verb} {found}" for found in (*pruned.backups, *pruned.leftovers, *pruned.uploads)]
+    lines += [f"Expired, and deleted in a few hours: {found}" for found in pruned.expired]
+    console.result(document, "\n".join([*lines, f"Backups kept: {len(pruned.kept)}"]))
+
+
+COMMANDS = (delete, prune)
