@@ -1,7 +1,6 @@
 """Each store of the guide works with the guide's permissions, as far as its profile imitates it."""
 
 import json
-import time
 import uuid
 from dataclasses import replace
 from datetime import timedelta
@@ -10,6 +9,7 @@ import pytest
 
 from etcd_backup.location import Location
 from etcd_backup.store import Store
+from tests.integration.backup.clock import await_next_second
 from tests.integration.backup.command import programs, run
 from tests.integration.backup.faults import between
 from tests.integration.backup.profiles import PROFILES, Profile, stores_of_the_guide
@@ -54,7 +54,7 @@ def test_backups_are_saved_tested_fetched_pruned_and_deleted(name, server, proxy
 @pytest.mark.parametrize("refusal", [KMS, ARCHIVED], ids=["KMS", "archived"])
 def test_a_manifest_that_the_store_does_not_return_affects_only_its_backup(refusal, location, store, proxy):
     paths = [add(store, DAYS[0])]
-    time.sleep(1)  # only the store's time, in seconds, shows that an unreadable backup is older
+    await_next_second(store, f"{paths[0]}/manifest.json")  # only that shows that an unreadable backup is older
     paths += [add(store, name) for name in DAYS[1:3]]
     proxy.profile = Profile(unreadable={f"{location.prefix}/{paths[0]}/manifest.json": refusal})
     through = replace(location, endpoint_url=proxy.url)
