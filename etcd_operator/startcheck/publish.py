@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_operator.startcheck.check import TERMINATION_LOG, create_links, has_log, owner_of
+from etcd_operator.startcheck.database import database_bytes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -51,7 +52,7 @@ def publish(member: str, data_dir: Path, restored: Path, *, etcd: Path) -> dict[
         sync_entry(data_dir)
     for unfinished in data_dir.glob(f"{RESTORED_PREFIX}*"):
         shutil.rmtree(unfinished)
-    size = (home / "snap" / "db").stat().st_size
+    size = database_bytes(home / "snap" / "db")
     return {"databaseBytes": size, "earlier": earlier, "used": earlier and not _is_unused(home)}
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import struct
 from typing import TYPE_CHECKING
 
 import pytest
@@ -74,3 +75,10 @@ def test_the_result_is_the_termination_message(tmp_path: Path, etcd: Path) -> No
 def etcd(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the path of a program."""
     return tmp_path_factory.mktemp("bin") / "etcd"
+
+
+@pytest.mark.parametrize("transactions", [(7, 8), (8, 7)])
+def test_the_size_of_the_database_is_that_of_its_pages(tmp_path, etcd, transactions):
+    metas = (struct.pack("<16xI4xI28xQQ", 0xED0CDAED, 4096, 2 * each, each) for each in transactions)
+    database = b"".join(meta.ljust(4096, b"\0") for meta in metas).ljust(2**20, b"\0")
+    assert publish(MEMBER, tmp_path, restored(tmp_path, database=database), etcd=etcd)["databaseBytes"] == 16 * 4096
