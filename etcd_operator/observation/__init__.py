@@ -325,7 +325,8 @@ class Observation:
 
     `restores` are the cluster's EtcdRestores, oldest first. `kept_claims` have data of earlier or replaced clusters,
     and `volume_pods` inspect or mark volumes. `kept_cas` are copies of client CAs, also of earlier clusters. During a
-    restore from volumes, `source_backup` is the newest backup of their cluster, if it has one.
+    restore from volumes, `source_backup` is the newest backup of their cluster, if it has one. While a restore looks
+    for its backup, `running_backups` are those that are being taken of that cluster.
     """
 
     cluster: Cluster
@@ -348,6 +349,7 @@ class Observation:
     volume_pods: Mapping[str, RestorePod] = field(default_factory=dict)
     kept_cas: Mapping[str, Secret] = field(default_factory=dict)
     source_backup: Backup | Unknown | None = None
+    running_backups: tuple[Backup, ...] | Unknown = ()
 
     def node_of_missing_pod(self, member: str) -> Node | None:
         """Return the lost node on which `member` ran last, if its Pod was deleted by force; None otherwise.

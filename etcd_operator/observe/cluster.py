@@ -64,4 +64,5 @@ async def observe(
         volume_pods=objects.volume_pods,
         kept_cas=objects.kept_cas,
         source_backup=objects.source_backup,
+        running_backups=objects.running_backups,
     )

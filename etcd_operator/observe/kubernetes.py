@@ -15,6 +15,7 @@ from etcd_operator.observe import parse
 from etcd_operator.observe.backups import Backups
 from etcd_operator.observe.in_place import read_restores, read_source_backup, running_source
 from etcd_operator.observe.restore import parse_restore_pod, read_store
+from etcd_operator.observe.running_backups import read_running_backups
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, CLUSTER_UID, KEPT_CA, MARKED, is_replaced
 from etcd_operator.resources.quantity import whole_number
@@ -71,6 +72,7 @@ class Objects:
     volume_pods: Mapping[str, RestorePod] = field(default_factory=dict)
     kept_cas: Mapping[str, Secret] = field(default_factory=dict)
     source_backup: Backup | Unknown | None = None
+    running_backups: tuple[Backup, ...] | Unknown = ()
 
 
 async def read(
@@ -154,6 +156,7 @@ async def read(
         volume_pods={pod.meta.name: pod for pod in restore_pods if pod.meta.labels[RESTORES] == OF_VOLUME},
         kept_cas={secret.meta.name: secret for secret in kept_cas},
         source_backup=source_backup,
+        running_backups=await read_running_backups(kube, cluster, source),
     )
 
 

@@ -49,7 +49,8 @@ def _ignored_restore(observed: Observation) -> str | None:
     path = wanted.path or f"{observed.cluster.namespace}/{observed.cluster.meta.name}"
     way = "to restore it and lose all later writes, apply an EtcdRestore"
     if record.restore is None:
-        if wanted.if_missing is IfMissing.START_EMPTY:
+        was_missing = wanted.path is None or record.no_backup_at == f"{wanted.store_name}/{path}"
+        if wanted.if_missing is IfMissing.START_EMPTY and was_missing:
             return None
         return f"bootstrap.restore has no effect, because the cluster has started without a backup: {way}"
     if path == record.restore.requested_path:

@@ -45,6 +45,21 @@ def _becomes(store: BackupStore, says: str, *, when: Callable[[World], bool]) ->
     return Event(says, when, do)
 
 
+def _with_a_running_backup(world: World) -> None:
+    _with(EMPTY)(world)
+    world.server.create(Kind.BACKUP, NAMESPACE, {"metadata": {"name": "last"}, "spec": {"clusterName": NAME}})
+    world.server.patch(Kind.BACKUP, NAMESPACE, "last", {"status": {"phase": "Saving", "clusterUID": "0"}}, status=True)
+
+
+def _waits_for_the_backup(world: World) -> bool:
+    return "still running" in world.status.get("plan", {}).get("message", "")
+
+
+def _backup_completes(world: World) -> None:
+    world.nodes.store = BACKUP
+    world.server.patch(Kind.BACKUP, NAMESPACE, "last", {"status": {"phase": "Complete"}}, status=True)
+
+
 def _restored(members: int) -> Callable[[World], None]:
     """Return the expected end: all members have the backup's data, and nothing depends on the store any more."""
 
@@ -245,6 +260,21 @@ ALL = (
         store=EMPTY,
         ifMissing="StartEmpty",
         end=outcomes.healthy(3),
+    ),
+    _scenario(
+        "a path without a backup never counts as empty",
+        store=EMPTY,
+        end=outcomes.blocked(BlockReason.BACKUP_NOT_FOUND),
+        path="shop/typo",
+        ifMissing="StartEmpty",
+    ),
+    replace(
+        _scenario(
+            "the only backup is still running when the restore begins",
+            Event("the backup completes", _waits_for_the_backup, _backup_completes),
+            ifMissing="StartEmpty",
+        ),
+        before=_with_a_running_backup,
     ),
     _scenario("there is no backup", store=EMPTY, end=outcomes.blocked(BlockReason.BACKUP_NOT_FOUND)),
     _scenario(

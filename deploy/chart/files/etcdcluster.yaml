@@ -880,7 +880,7 @@ spec:
                           description: |-
                             What happens if the store has no backup at this path. With Fail, the cluster waits for one. With
                             StartEmpty, it starts without data, so the same manifest works for a new cluster and after a
-                            disaster. A store that can't be reached never counts as empty.
+                            disaster. A store that can't be reached never counts as empty, and with path, the cluster always waits.
                           type: string
                           default: Fail
                           enum: [Fail, StartEmpty]

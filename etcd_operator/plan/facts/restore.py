@@ -13,6 +13,7 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.client import CORRUPT
 from etcd_operator.etcd.versions import parse_version, running_version
 from etcd_operator.observation import Cause, Unknown
+from etcd_operator.plan.facts.running_backups import awaited_backup
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.quantity import rounded
 from etcd_operator.resources.restore_pod import (
@@ -77,8 +78,10 @@ def restore_source(state: ClusterState) -> str:
 def is_recent(state: ClusterState, pod: RestorePod) -> bool:
     """Return whether the answer of the store, with which the Pod has ended, still counts.
 
-    The clock of the Pod's node may be ahead.
+    The clock of the Pod's node may be ahead. The operator deletes the Pod when its answer is outdated.
     """
+    if pod.meta.deleting:
+        return False
     return pod.ended is not None and state.observed.at - pod.ended < EVIDENCE_LASTS
 
 
@@ -103,10 +106,21 @@ def starts_empty(state: ClusterState) -> bool:
     settings, found = restore_settings(state), state.observed.restore_pods.get(state.identity.restore_pod)
     if settings is None or settings.if_missing is not IfMissing.START_EMPTY or found is None:
         return False
+    if _why_not_empty(state, settings) or awaited_backup(state.observed, requested_path(state, settings)):
+        return False
     # Only an empty cluster needs to know that the answer isn't older than it seems.
     in_the_future = found.ended is not None and found.ended - state.observed.at >= EVIDENCE_LASTS
     recent = is_recent(state, found) and not in_the_future
     return recent and found.error_reason == ErrorReason.NOT_FOUND and is_current(state, found)
+
+
+def _why_not_empty(state: ClusterState, settings: RestoreSettings) -> str:
+    """Return why `ifMissing: StartEmpty` doesn't apply; empty if it does."""
+    if settings.path is not None:
+        return "correct bootstrap.restore.path; to start without data, remove it and set ifMissing: StartEmpty"
+    if isinstance(running := state.observed.running_backups, Unknown):
+        return f"one may still be running, but EtcdBackups can't be read: {running.reason}"
+    return ""
 
 
 def is_current(state: ClusterState, pod: RestorePod) -> bool:
@@ -150,7 +164,7 @@ def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) ->
     """Return why the Pod has failed, and what the user can do."""
     recorded = state.record.restore
     if recorded is None:
-        return f"{pod.error}{_remedy(settings, pod)}"
+        return f"{pod.error}{_remedy(state, settings, pod)}"
     if recorded.volume is not None:
         why = f"the volume of {recorded.volume.claim} can't be restored: {pod.error}"
         if pod.failed_container == REPLAY:
@@ -164,15 +178,13 @@ def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) ->
     return f"{pod.error}{_copy(state)}"
 
 
-def _remedy(settings: RestoreSettings, pod: RestorePod) -> str:
+def _remedy(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> str:
     if pod.error_reason != ErrorReason.NOT_FOUND:
         return ""
     if settings.in_place:
         return f" in EtcdBackupStore {settings.store_name}: {settings.advice('path')} to the path of an EtcdBackup"
-    return (
-        f" in EtcdBackupStore {settings.store_name}: correct bootstrap.restore.path, or set ifMissing: StartEmpty to "
-        "start without data"
-    )
+    way = "set bootstrap.restore.path, or set ifMissing: StartEmpty to start without data"
+    return f" in EtcdBackupStore {settings.store_name}: {_why_not_empty(state, settings) or way}"
 
 
 def _copy(state: ClusterState) -> str:

@@ -34,6 +34,7 @@ from etcd_operator.plan.facts.restore import (
     starts_empty,
     wanted_pod,
 )
+from etcd_operator.plan.facts.running_backups import awaited_backup
 from etcd_operator.plan.model import Delete, DisarmAlarms, Plan, save
 from etcd_operator.plan.restore_pods import NODE_LOST_AFTER, deletion, is_lost, is_on_lost_node, is_silent, next_step
 from etcd_operator.plan.state import act
@@ -46,7 +47,7 @@ if TYPE_CHECKING:
 
     from etcd_operator.agent_api.reports import FoundBackup
     from etcd_operator.api.cluster import RestoreSettings
-    from etcd_operator.observation import RestorePod
+    from etcd_operator.observation import Backup, RestorePod
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
 
@@ -63,6 +64,8 @@ def select_backup(state: ClusterState) -> Plan | None:
     if settings is None or record.voters or record.bootstrapped or starts_empty(state):
         return None
     path, found = requested_path(state, settings), state.observed.restore_pods.get(state.identity.restore_pod)
+    if awaited := awaited_backup(state.observed, path):
+        return _waiting(state, awaited, found)
     if found is not None and found.succeeded and is_recent(state, found) and is_current(state, found):
         backup = found.reports.found
         if backup is not None and backup_problem(state, settings, backup) is None:
@@ -70,6 +73,13 @@ def select_backup(state: ClusterState) -> Plan | None:
     step = _next_step(state, state.identity.restore_pod)
     why = f"looking for a backup at {path} in EtcdBackupStore {settings.store_name}"
     return Plan(Action.FIND_BACKUP, why, record, () if step is None else (step,), requeue_after=1.0)
+
+
+def _waiting(state: ClusterState, backup: Backup, search: RestorePod | None) -> Plan:
+    """Wait for a backup. What the store has answered so far is outdated once that is complete."""
+    why = f"waiting for the backup {backup.path}, which is still running: to go on without it, delete its EtcdBackup"
+    step = None if search is None else deletion(state, search, f"{backup.meta.name} is still running")
+    return Plan(Action.FIND_BACKUP, why, state.record, () if step is None else (step,), requeue_after=1.0)
 
 
 def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup) -> Plan:

@@ -1,0 +1,28 @@
+"""Whether a restore waits for a backup that is still being taken."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.backup import StoreSpec
+from etcd_operator.observation import Unknown
+
+if TYPE_CHECKING:
+    from etcd_operator.observation import Backup, Observation
+
+
+def awaited_backup(observed: Observation, path: str) -> Backup | None:
+    """Return a running backup that `path` may mean once it is complete; None if there is none."""
+    store, running = observed.store, observed.running_backups
+    if isinstance(running, Unknown) or not isinstance(store, StoreSpec):
+        return None
+    ours = (each for each in running if each.location in {"", store.location})
+    # One with an error may never complete: a deleted cluster gives no snapshot, and has no certificates.
+    progressing = (each for each in ours if not each.message and not each.meta.deleting)
+    return next((each for each in progressing if _is_meant(observed, each, path)), None)
+
+
+def _is_meant(observed: Observation, backup: Backup, path: str) -> bool:
+    # A source that still runs may always have a newer backup on its way.
+    earlier = observed.cluster.created is None or backup.created <= observed.cluster.created
+    return backup.path == path or (earlier and backup.path.startswith(f"{path}/"))
