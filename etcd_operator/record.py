@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import astuple, dataclass
+from datetime import datetime
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.restore import InPlacePhase
+from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 
 if TYPE_CHECKING:
@@ -127,6 +129,23 @@ class Replaced:
 
 
 @dataclass(frozen=True, slots=True)
+class Rollback:
+    """A quorum has returned the revision `found`, although `member` had reported `expected` before.
+
+    `behind` are the members that are known to lack writes. `held` are those that may have them, and must not start.
+    `accepted_at` is None until a user accepts the loss (docs/adr/0016-rollbacks.md).
+    """
+
+    expected: int
+    member: str
+    found: int
+    since: datetime
+    behind: tuple[str, ...] = ()
+    held: tuple[str, ...] = ()
+    accepted_at: datetime | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class MembershipRecord:
     """What an earlier reconcile saved to the status for later ones.
 
@@ -143,7 +162,7 @@ class MembershipRecord:
     was requested. `replaces` are the UIDs of earlier clusters with this name.
 
     A restore `in_place` ends with another record, which lists the `replaced` clusters, oldest first. `abandoned` are
-    members and their nodes, on which no kubelet has confirmed that they have stopped.
+    members and their nodes, on which no kubelet has confirmed that they have stopped. `rollback` is the last one.
     """
 
     voters: tuple[str, ...] = ()
@@ -162,6 +181,22 @@ class MembershipRecord:
     in_place: InPlace | None = None
     replaced: tuple[Replaced, ...] = ()
     abandoned: tuple[tuple[str, str], ...] = ()
+    rollback: Rollback | None = None
+
+    @property
+    def rolled_back(self) -> Rollback | None:
+        """The rollback that no user has accepted; None if there is none."""
+        return self.rollback if self.rollback is not None and self.rollback.accepted_at is None else None
+
+    @property
+    def held(self) -> tuple[str, ...]:
+        """Members that must not start, because their data may be newer than that of the quorum."""
+        return () if self.rollback is None else self.rollback.held
+
+    @property
+    def superseded(self) -> tuple[str, ...]:
+        """Held members that are to be replaced, because a user has accepted the rollback."""
+        return () if self.rolled_back else self.held
 
     @property
     def named(self) -> frozenset[str]:
@@ -230,7 +265,31 @@ def read_record(status: Json) -> MembershipRecord:
             for each in saved.get("replaced", ())
         ),
         abandoned=tuple((each["member"], each["node"]) for each in saved.get("abandoned", ())),
+        rollback=_rollback(saved["rollback"]) if "rollback" in saved else None,
     )
+
+
+def _rollback(saved: Json) -> Rollback:
+    return Rollback(
+        expected=saved["expectedRevision"],
+        member=saved["reportedBy"],
+        found=saved["foundRevision"],
+        since=datetime.fromisoformat(saved["since"]),
+        behind=tuple(saved["behind"]),
+        held=tuple(saved["held"]),
+        accepted_at=datetime.fromisoformat(saved["acceptedAt"]) if "acceptedAt" in saved else None,
+    )
+
+
+def _rollback_status(rollback: Rollback) -> Json:
+    return {
+        "expectedRevision": rollback.expected,
+        "reportedBy": rollback.member,
+        "foundRevision": rollback.found,
+        "since": timestamp(rollback.since),
+        "behind": list(rollback.behind),
+        "held": list(rollback.held),
+    } | ({} if rollback.accepted_at is None else {"acceptedAt": timestamp(rollback.accepted_at)})
 
 
 def _in_place(saved: Json) -> InPlace:
@@ -345,5 +404,6 @@ def membership_status(record: MembershipRecord) -> Json:
             for each in record.replaced
         ],
         "abandoned": [{"member": member, "node": node} for member, node in record.abandoned],
+        "rollback": record.rollback and _rollback_status(record.rollback),
     }
     return {"voters": list(record.voters), **{name: value for name, value in fields.items() if value}}

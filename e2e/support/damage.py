@@ -59,6 +59,14 @@ class Volume:
             self._run(f"printf %s {copy[begin : begin + _MAX_ARGUMENT_BYTES]} >> copy")
         self._run("base64 --decode copy | tar --gzip --extract; rm copy")
 
+    def save_copy(self) -> None:
+        """Copy etcd's data beside itself, like a snapshot of the volume."""
+        self._run("cp --archive --sparse=always data earlier")
+
+    def put_back(self) -> None:
+        """Replace etcd's data with the copy. No member may run on the volume."""
+        self._run("rm --recursive data; mv earlier data")
+
     def checksums(self) -> str:
         """Return the SHA-256 of each file of the log, the snapshots and the database."""
         return self._run("find data/member/ -type f | sort | xargs sha256sum")

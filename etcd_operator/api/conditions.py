@@ -35,6 +35,7 @@ class ConditionType(Word):
     BLOCKED = "Blocked", "Something that the spec asks for can't be done."
     NODE_LOSS_RECOVERY = "NodeLossRecovery", "The operator can read nodes, so it replaces members of lost ones."
     BACKUP_HEALTHY = "BackupHealthy", "There is a recent backup, and a recent one passed a restore test."
+    DATA_ROLLED_BACK = "DataRolledBack", "The members have come back with older data, and no user has accepted that."
 
 
 class Phase(Word):
@@ -45,6 +46,7 @@ class Phase(Word):
     RUNNING = "Running", "All members are healthy."
     DEGRADED = "Degraded", "A quorum serves, but something is wrong."
     NO_QUORUM = "NoQuorum", "No quorum serves."
+    ROLLED_BACK = "RolledBack", "The members have come back with older data, so clients are kept away."
     UNKNOWN = "Unknown", "The operator can't reach the members."
     PAUSED = "Paused", "`spec.paused` is true."
     DELETING = "Deleting", "It is being deleted."
@@ -73,6 +75,7 @@ class Action(Word):
     RECORD_CLUSTER_ID = "RecordClusterID", "The cluster has bootstrapped, and its ID is saved."
     HIBERNATE = "Hibernate", "It stops all members, because `spec.replicas` is 0."
     HIBERNATED = "Hibernated", "Nothing: all members have stopped."
+    HOLD_MEMBERS = "HoldMembers", "After a rollback, it keeps clients away, and stops members that may have newer data."
     CHECK_VOLUMES = "CheckVolumes", "A member didn't start on its volume, so its next Pod checks the volume first."
     SYNC_MEMBERSHIP = "SyncMembership", "etcd's member list has changed, and the status follows it."
     SELECT_MEMBERS = "SelectMembers", "It decides which members join and which one is removed."
@@ -135,6 +138,9 @@ class Reason(Word):
     NOT_BLOCKED = "NotBlocked", "Nothing is blocked."
     ENABLED = "Enabled", "The operator can read nodes."
     NODES_FORBIDDEN = "NodesForbidden", "The operator isn't allowed to read nodes."
+    DATA_ROLLED_BACK = "DataRolledBack", "A quorum has returned a lower revision than the operator had seen."
+    NO_ROLLBACK = "NoRollback", "No quorum has returned a lower revision than before."
+    ROLLBACK_ACCEPTED = "RollbackAccepted", "A user has accepted the last rollback."
     BACKED_UP = "BackedUp", "Backups are recent, and one passed a restore test."
     NO_BACKUP_SETTINGS = "NotConfigured", "`spec.backup` is not set."
     BACKUPS_UNREADABLE = "BackupsUnreadable", "The operator can't read EtcdBackups."
@@ -173,6 +179,7 @@ class BlockReason(Word):
     STATUS_LOST = "StatusLost", "The status lacks what the operator saved there."
     CA_UNUSABLE = "CAUnusable", "A CA is gone, expired or damaged."
     DATA_LOST = "DataLost", "A member's data is gone, or about to be."
+    DATA_ROLLED_BACK = "DataRolledBack", "Members have come back with older data."
     DATA_CORRUPTED = "DataCorrupted", "etcd can't use a member's data."
     VOLUME_CHECK_PENDING = "VolumeCheckPending", "A member didn't start on its volume, which will be checked."
     VERSION_REJECTED = "VersionRejected", "Members can't change to the requested version now."

@@ -78,6 +78,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             unsaved_nodes=self._unsaved_nodes,
             backups=self._backups,
             progress=self.progress,
+            highest=self.memory.expected,
         )
 
     def decide(self, observed: Observation, *, restricted: bool) -> Decision:

@@ -97,9 +97,9 @@ def _of_status(metrics: Metrics, observed: Observation, status: Json) -> Samples
     for gauge, condition in (
         (metrics.progressing, ConditionType.PROGRESSING),
         (metrics.backup_healthy, ConditionType.BACKUP_HEALTHY),
-        (metrics.data_rolled_back, "DataRolledBack"),
+        (metrics.data_rolled_back, ConditionType.DATA_ROLLED_BACK),
     ):
-        yield (gauge,), int(conditions.get(condition, {}).get("status") == "True")
+        yield (gauge,), int(conditions[condition]["status"] == "True")
     yield (metrics.backup_state, conditions[ConditionType.BACKUP_HEALTHY]["reason"]), 1
     yield (metrics.blocked,), len(blocked)
     yield from (((metrics.blocked_reason, each["reason"]), 1) for each in blocked)

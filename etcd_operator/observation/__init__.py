@@ -279,16 +279,27 @@ class Cluster:
 
 
 @dataclass(frozen=True, slots=True)
+class KnownRevision:
+    """A member's revision, and when it was observed. `cluster_id` is None if an earlier release has saved it."""
+
+    member: str
+    revision: int
+    at: datetime
+    cluster_id: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class MemberView:
     """One member's own status, and the member list on which a quorum agreed through this member.
 
     `reads_ok` is whether its metrics port confirms a linearizable read. Only members without clients are asked for
-    that.
+    that. `behind_at` is its revision after a linearizable read, if it is lower than one that was observed before.
     """
 
     status: Status | Unknown
     agreed: MemberList | Unknown
     reads_ok: bool = False
+    behind_at: int | None = None
 
     @property
     def healthy(self) -> bool:
@@ -300,12 +311,14 @@ class MemberView:
 class Etcd:
     """The answers of etcd: the status of each running member by name, and the member list of a quorum.
 
-    `endpoints` are where members were asked. Steps on etcd use them.
+    `endpoints` are where members were asked. Steps on etcd use them. `highest` is the highest revision that was
+    observed before they were asked.
     """
 
     views: Mapping[str, MemberView]
     members: MemberList | Unknown
     endpoints: Mapping[str, Endpoint] = field(default_factory=dict, repr=False)
+    highest: KnownRevision | None = None
 
     @property
     def alarms(self) -> tuple[str, ...]:

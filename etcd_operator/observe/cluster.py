@@ -16,11 +16,12 @@ if TYPE_CHECKING:
 
     from etcd_operator.etcd.client import EtcdClient
     from etcd_operator.kube.port import Kube
+    from etcd_operator.observation import Cluster, KnownRevision
     from etcd_operator.observe.backups import Backups
     from etcd_operator.observe.nodes import Nodes
 
 
-async def observe(
+async def observe(  # noqa: PLR0913 - one argument for each source
     kube: Kube,
     nodes: Nodes,
     etcd: EtcdClient,
@@ -31,11 +32,12 @@ async def observe(
     unsaved_nodes: Mapping[str, str] | None = None,
     backups: Backups | None = None,
     progress: Callable[[str], Awaitable[int | None]] = download_progress,
+    highest: Callable[[Cluster], KnownRevision | None] = lambda _: None,
 ) -> Observation:
     """Read one cluster from Kubernetes and etcd.
 
     `unsaved_nodes` are the nodes of members since the status was last saved. `progress` asks a Pod for the progress of
-    its download. Raises NotFound if the EtcdCluster is
+    its download, and `highest` returns the highest revision observed so far. Raises NotFound if the EtcdCluster is
     gone, another KubeError if Kubernetes couldn't be read, and KeyError or ValueError if the installed CRD is a
     different one. What etcd didn't answer is `Unknown`.
     """
@@ -48,7 +50,7 @@ async def observe(
         services=objects.services,
         budgets=objects.budgets,
         unowned=objects.unowned,
-        etcd=await etcd_reader.read(etcd, objects),
+        etcd=await etcd_reader.read(etcd, objects, highest(objects.cluster)),
         at=now,
         nodes=objects.nodes,
         classes=objects.classes,

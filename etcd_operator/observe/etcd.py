@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
 from etcd_operator.api.cluster import ClientTLS
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable
 
     from etcd_operator.etcd.client import EtcdClient
+    from etcd_operator.observation import KnownRevision
     from etcd_operator.observe.kubernetes import Objects
 
 Answer = TypeVar("Answer")
@@ -30,17 +32,23 @@ The connection attempt continues in the background, so a slow one succeeds in a 
 """
 
 
-async def read(etcd: EtcdClient, objects: Objects) -> Etcd:
+async def read(etcd: EtcdClient, objects: Objects, highest: KnownRevision | None = None) -> Etcd:
     """Ask each Pod that has an address for its status and the member list.
 
     `members` is the first list on which a quorum agreed, `Unknown` if there is none. Answers of another cluster are
-    ignored.
+    ignored. Revisions are compared with `highest`, which must be from before this call.
     """
     endpoints = _endpoints(objects)
     await etcd.retain_only(endpoints)
     answers = await asyncio.gather(
         *(
-            _ask(etcd, endpoint, within=_deadline(objects, name), starts=not objects.pods[name].receives_traffic)
+            _ask(
+                etcd,
+                endpoint,
+                within=_deadline(objects, name),
+                starts=not objects.pods[name].receives_traffic,
+                at_least=0 if highest is None else highest.revision,
+            )
             for name, endpoint in endpoints.items()
         )
     )
@@ -49,7 +57,8 @@ async def read(etcd: EtcdClient, objects: Objects) -> Etcd:
         (view.agreed for view in answers),
         key=lambda agreed: (isinstance(agreed, Unknown), not isinstance(agreed, Unauthorized)),
     )
-    return Etcd(views=views, members=said[0] if said else Unknown("no member runs"), endpoints=endpoints)
+    members = said[0] if said else Unknown("no member runs")
+    return Etcd(views=views, members=members, endpoints=endpoints, highest=highest)
 
 
 def _deadline(objects: Objects, member: str) -> float:
@@ -82,7 +91,7 @@ def _endpoints(objects: Objects) -> dict[str, Endpoint]:
     return endpoints
 
 
-async def _ask(etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: bool) -> MemberView:
+async def _ask(etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: bool, at_least: int) -> MemberView:
     status, agreed, reads_ok = await asyncio.gather(
         _or_error(etcd.status(endpoint, within=within)),
         _or_error(etcd.member_list(endpoint, within=within)),
@@ -90,7 +99,14 @@ async def _ask(etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: b
     )
     # Its metrics port does not say of which cluster it is.
     elsewhere = any(isinstance(answer, WrongClusterError) for answer in (status, agreed))
-    return MemberView(_or_unknown(status), _or_unknown(agreed), reads_ok=reads_ok and not elsewhere)
+    view = MemberView(_or_unknown(status), _or_unknown(agreed), reads_ok=reads_ok and not elsewhere)
+    if isinstance(agreed, EtcdError) or (0 if isinstance(status, EtcdError) else status.revision) >= at_least:
+        return view
+    # The member may only have been catching up. Once it has returned the list, it has applied every committed write.
+    again = await _or_error(etcd.status(endpoint, within=DEADLINE))
+    if isinstance(again, EtcdError):  # the member list may be that of an earlier time, too
+        return replace(view, agreed=_or_unknown(again))
+    return replace(view, status=again, behind_at=again.revision if again.revision < at_least else None)
 
 
 async def _not_asked() -> bool:

@@ -15,6 +15,7 @@ from etcd_operator.plan.facts.loss import loss
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
 from etcd_operator.plan.facts.restarts import all_fail, not_ready_reason, too_large_database
 from etcd_operator.plan.facts.restore import restore_blockers
+from etcd_operator.plan.facts.rollback import rollback_blockers
 from etcd_operator.plan.facts.upgrade_backup import failed_backup, needs_backup
 from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.facts.volumes import volume_mismatch
@@ -51,7 +52,9 @@ _REASON = {
 
 def blockers(state: ClusterState) -> tuple[Blocker, ...]:
     """Return why the cluster doesn't match the spec: problems of the cluster first, then those of each member."""
-    return (*_of_cas(state), *restore_blockers(state), *_of_membership(state), *_of_members(state))
+    # The member list of a rolled back cluster may be outdated, and advice that follows from it wrong.
+    of_membership = () if state.record.rolled_back else _of_membership(state)
+    return (*rollback_blockers(state), *_of_cas(state), *restore_blockers(state), *of_membership, *_of_members(state))
 
 
 def _of_cas(state: ClusterState) -> Iterator[Blocker]:
@@ -268,7 +271,7 @@ def _runs(state: ClusterState, member: str) -> bool:
 def _of_members(state: ClusterState) -> Iterator[Blocker]:
     leaving = state.record.removing
     for member in state.record.all_members:
-        if leaving is None or member != leaving.member:
+        if member not in state.record.held and (leaving is None or member != leaving.member):
             yield from _of_member(state, member)
 
 

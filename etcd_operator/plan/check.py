@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
 
-STOPS_THE_CLUSTER = frozenset({Action.HIBERNATE, Action.STOP_CLUSTER, Action.CANCEL_RESTORE})
-"""Actions for which the user has asked to stop all members. That is one disruption, whatever the number of Pods."""
+STOPS_THE_CLUSTER = frozenset({Action.HIBERNATE, Action.STOP_CLUSTER, Action.CANCEL_RESTORE, Action.HOLD_MEMBERS})
+"""Actions that take the whole cluster away from clients. That is one disruption, whatever the number of Pods."""
 
 
 class ConflictingPlansError(Exception):

@@ -10,34 +10,35 @@ next reconcile can act on it.
 | 1 | check_preconditions | no step may run if the cluster is deleted or paused, or another object is in the way |
 | 2 | record_cluster_id | a cluster that has bootstrapped must never be bootstrapped again |
 | 3 | hibernate | with `replicas: 0` all members stop, and nothing else matters |
-| 4 | restart_restore | a restore starts over before anything is decided from members that are lost |
-| 5 | select_backup | a cluster with a backup must never start empty |
-| 6 | record_restored | etcd starts only on complete data |
-| 7 | initialize | the names of the first members are saved before anything is created for them |
-| 8 | request_volume_check | a volume is checked before its member counts as lost |
-| 9 | sync_membership | the record must match etcd's member list before anything is decided from it |
-| 10 | complete_restore | clients can connect before other members join |
-| 11 | select_members | who joins and who is removed is saved before the first step for it |
-| 12 | set_version | the version of new Pods is saved before one is created |
-| 13 | forget_abandoned | it only ends a warning |
+| 4 | contain_rollback | nothing may be decided from the data and the member list of an earlier time |
+| 5 | restart_restore | a restore starts over before anything is decided from members that are lost |
+| 6 | select_backup | a cluster with a backup must never start empty |
+| 7 | record_restored | etcd starts only on complete data |
+| 8 | initialize | the names of the first members are saved before anything is created for them |
+| 9 | request_volume_check | a volume is checked before its member counts as lost |
+| 10 | sync_membership | the record must match etcd's member list before anything is decided from it |
+| 11 | complete_restore | clients can connect before other members join |
+| 12 | select_members | who joins and who is removed is saved before the first step for it |
+| 13 | set_version | the version of new Pods is saved before one is created |
+| 14 | forget_abandoned | it only ends a warning |
 
 Otherwise these rules act together. A step that Kubernetes rejects for one of them doesn't stop the others. Each looks
 only at what was observed, and none relies on another one's step in the same plan.
 
 | priority | rule | what it waits for |
 | --- | --- | --- |
-| 14 | clean_up | etcd no longer lists the member |
-| 15 | apply_objects | nothing |
-| 16 | write_secrets | the CA of each certificate |
-| 17 | set_claim_owner | nothing |
-| 18 | expand_volumes | the previous volume |
-| 19 | restore_first_member | the claim of the member |
-| 20 | disarm_alarms | a leader |
-| 21 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
-| 22 | ensure_pods | the Service, Secret and claim of the member |
-| 23 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
-| 24 | back_up | nothing: Jobs take the backups |
-| 25 | retire_volumes | a claim of the restored cluster is labelled with its ID |
+| 15 | clean_up | etcd no longer lists the member |
+| 16 | apply_objects | nothing |
+| 17 | write_secrets | the CA of each certificate |
+| 18 | set_claim_owner | nothing |
+| 19 | expand_volumes | the previous volume |
+| 20 | restore_first_member | the claim of the member |
+| 21 | disarm_alarms | a leader |
+| 22 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
+| 23 | ensure_pods | the Service, Secret and claim of the member |
+| 24 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
+| 25 | back_up | nothing: Jobs take the backups |
+| 26 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
 With nothing else to do, keep_client_ca updates the copy of the client CA.
 
@@ -53,8 +54,10 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.check import checked
 from etcd_operator.plan.disruptions import disruptions
+from etcd_operator.plan.facts.rollback import with_rollback
 from etcd_operator.plan.in_place.phases import restore_in_place
 from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
+from etcd_operator.plan.rollback import contain_rollback
 from etcd_operator.plan.rules.backups import back_up
 from etcd_operator.plan.rules.certificates import keep_client_ca, write_secrets
 from etcd_operator.plan.rules.cleanup import clean_up
@@ -109,6 +112,7 @@ ALONE: tuple[Callable[[ClusterState], Plan | None], ...] = (
     check_preconditions,
     record_cluster_id,
     hibernate,
+    contain_rollback,
     restart_restore,
     select_backup,
     record_restored,
@@ -143,7 +147,7 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     `start_check` is the image of the start check. New names are derived from `entropy`, at least 16 random bytes. No
     step is planned from a read that failed. Raises ConflictingPlansError if rules contradict each other.
     """
-    state = ClusterState(observed, start_check, entropy)
+    state = with_rollback(ClusterState(observed, start_check, entropy))
     decision = restore_in_place(state, _manage)
     return _manage(state) if decision is None else checked(state, [decision])
 

@@ -8,6 +8,7 @@ that, only those steps run that need no new record: they restore what the member
 | create or correct a Service or the disruption budget | yes | etcd's member list and the stored record define them |
 | create a Pod | on a claim that the member has used | it starts with its data, or not at all |
 | delete a Pod | if it has ended | it can only be recreated afterwards |
+| stop traffic and held members after a rollback | yes | each write would make it worse |
 | label a Pod or a claim | yes | otherwise a new Pod would receive no client traffic |
 | write a Secret | unless it lets a member start with an empty volume | members need their certificates |
 | create, expand or delete a claim, delete anything else | no | after a crash the reason would be unknown |
@@ -23,8 +24,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.plan.facts.credentials import may_bootstrap
+from etcd_operator.plan.facts.rollback import with_rollback
 from etcd_operator.plan.model import Create, Delete, Patch, WriteSecret
 from etcd_operator.plan.planner import enable_traffic
+from etcd_operator.plan.rollback import hold_members
 from etcd_operator.plan.rules.certificates import write_secrets
 from etcd_operator.plan.rules.objects import apply_objects
 from etcd_operator.plan.rules.pods import ensure_pods
@@ -39,12 +42,18 @@ if TYPE_CHECKING:
     from etcd_operator.plan.model import Plan, Step
     from etcd_operator.resources.pod import OperatorImage
 
-_RULES: tuple[Callable[[ClusterState], Plan | None], ...] = (apply_objects, write_secrets, enable_traffic, ensure_pods)
+_RULES: tuple[Callable[[ClusterState], Plan | None], ...] = (
+    hold_members,
+    apply_objects,
+    write_secrets,
+    enable_traffic,
+    ensure_pods,
+)
 
 
 def repair(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -> tuple[Step, ...]:
     """Return the steps that restore the observed cluster without a new record. The arguments are those of `plan`."""
-    state = ClusterState(observed, start_check, entropy)
+    state = with_rollback(ClusterState(observed, start_check, entropy))
     if not state.record.accepts_clients or state.spec.replicas == 0 or check_preconditions(state) is not None:
         return ()
     if state.record.is_fenced:
@@ -61,7 +70,7 @@ def _needs_no_record(state: ClusterState, step: Step) -> bool:
         case Create(kind=Kind.POD):
             return _restarts(state, step.name)
         case Delete(kind=Kind.POD):
-            return state.observed.pods[step.name].finished
+            return state.observed.pods[step.name].finished or step.name in state.record.held
         case WriteSecret():
             return not may_bootstrap(state, step.name)
         case _:

@@ -30,6 +30,12 @@ CREATED_FOR = f"{GROUP}/created-for"
 MARKED = f"{GROUP}/marked"
 """The annotation of a replaced cluster's claim on whose volume etcd can't start."""
 
+ACCEPT_ROLLBACK = f"{GROUP}/accept-rollback"
+"""The annotation with which a user accepts a rollback. Its value is when that was detected, so it accepts no other."""
+
+HELD = f"{GROUP}/held"
+"""The scheduling gate and annotation of a Pod whose member must not start, because it may have the newest data."""
+
 SERVING = f"{GROUP}/serving"
 """Marks the Pods of voters that serve clients. The operator adds it to running Pods; no builder sets it.
 

@@ -33,7 +33,7 @@ LAST_KNOWN_REVISIONS = f"{GROUP}/last-known-revisions"
 """The annotation with the highest revision seen of each cluster, for the next leader."""
 
 MAX_BYTES = 200 * 1024
-"""Maximum size of the annotation, enough for about 1,500 clusters.
+"""Maximum size of the annotation, enough for about 1,400 clusters.
 
 Kubernetes allows 256 KiB for all annotations of an object.
 """

@@ -10,6 +10,7 @@ from etcd_operator.api.times import duration_text, timestamp
 from etcd_operator.etcd.client import NO_SPACE
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.rollback import what_happened
 from etcd_operator.status.backups import backup_health
 from etcd_operator.status.health import is_hibernated, member_phase, members
 
@@ -46,6 +47,7 @@ def conditions(observed: Observation, plan: Plan, state: Health, blocked: tuple[
         _blocked(observed, blocked),
         _node_loss_recovery(observed),
         _backup_healthy(observed),
+        _rolled_back(observed, plan),
     )
     return [_condition(finding, old.get(finding.type, {}), observed) for finding in findings]
 
@@ -69,6 +71,8 @@ def _available(observed: Observation, plan: Plan, state: Health) -> _Finding:
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
     if not plan.record.accepts_clients or plan.record.is_fenced:
         return _Finding(kind, FALSE, *_not_started(plan))
+    if (rollback := plan.record.rolled_back) is not None:
+        return _Finding(kind, FALSE, Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback))
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
     return _Finding(kind, *_served(observed, state))
@@ -136,6 +140,8 @@ def _degraded(observed: Observation, plan: Plan, state: Health) -> _Finding:
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
     if not observed.cluster.record.accepts_clients or plan.record.is_fenced:
         return _Finding(kind, FALSE, *_not_started(plan))
+    if (rollback := plan.record.rolled_back) is not None:
+        return _Finding(kind, TRUE, Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback))
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
     found = degraded_reason(observed, state)
@@ -178,6 +184,19 @@ def _backup_healthy(observed: Observation) -> _Finding:
     found = backup_health(observed)
     status = {None: UNKNOWN, True: TRUE, False: FALSE}[found.healthy]
     return _Finding(ConditionType.BACKUP_HEALTHY, status, found.reason, found.message)
+
+
+def _rolled_back(observed: Observation, plan: Plan) -> _Finding:
+    kind, rollback = ConditionType.DATA_ROLLED_BACK, plan.record.rollback
+    if rollback is None:
+        return _Finding(kind, FALSE, Reason.NO_ROLLBACK, "no quorum has returned a lower revision than before")
+    if rollback.accepted_at is None:
+        return _Finding(kind, TRUE, Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback))
+    message = (
+        f"the rollback from revision {rollback.expected} to {rollback.found} was accepted at "
+        f"{timestamp(rollback.accepted_at)}"
+    )
+    return _Finding(kind, FALSE, Reason.ROLLBACK_ACCEPTED, message)
 
 
 def _unowned(observed: Observation) -> dict[str, list[str]]:

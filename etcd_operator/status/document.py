@@ -174,6 +174,8 @@ def _phase(observed: Observation, plan: Plan, state: Health) -> str:
     if is_restoring(plan):
         done = (pod.downloaded for pod in observed.restore_pods.values() if pod.downloaded is not None)
         return " ".join((Phase.RESTORING, *(f"{percent}%" for percent in done)))
+    if plan.record.rolled_back:
+        return Phase.ROLLED_BACK
     started = cluster.record.accepts_clients or plan.record.restore is not None
     return _by_quorum(observed, state) if started else Phase.CREATING
 

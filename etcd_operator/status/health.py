@@ -104,6 +104,8 @@ def _serves(observed: Observation, name: str) -> bool:
 
 def _without_process(observed: Observation, name: str) -> tuple[str, str]:
     pod, lost_node = observed.pods.get(name), observed.node_of_missing_pod(name)
+    if name in observed.cluster.record.held:
+        return "Stopped", "its data may be newer than that of the quorum"
     if pod is None and not observed.cluster.spec.replicas:
         return "Stopped", ""
     if lost_node is not None:

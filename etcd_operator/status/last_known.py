@@ -1,52 +1,55 @@
-"""The last known revisions of members. The status shows them only without a quorum, to decide what can be saved."""
+"""The last known revisions of members.
+
+The status shows them without a quorum, to decide what can be saved. A quorum that returns less has lost writes.
+"""
 
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.api.times import timestamp
-from etcd_operator.observation import Unknown
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.observation import KnownRevision, Unknown
 
 if TYPE_CHECKING:
     from collections.abc import Container
 
     from etcd_operator.api.cluster import Json
-    from etcd_operator.observation import Observation
+    from etcd_operator.observation import Cluster, Observation
 
 
 _YEAR_10000 = datetime.max.replace(tzinfo=UTC).timestamp()
-
-
-@dataclass(frozen=True, slots=True)
-class KnownRevision:
-    """A member's revision, and when it was observed."""
-
-    member: str
-    revision: int
-    at: datetime
 
 
 @dataclass(slots=True)
 class HighestRevisions:
     """The highest revision ever observed of each cluster, by UID. It is saved with the Lease for the next leader.
 
-    No decision depends on it: it may be some seconds old, and anyone who may write the Lease can change it. The thread
-    that renews the Lease reads it, so changes replace the dictionary.
+    It may be some seconds old, and anyone who may write the Lease can change it. So it can keep clients away until a
+    user decides, but never causes a deletion. The thread that renews the Lease reads it, so changes replace the
+    dictionary.
     """
 
     _revisions: dict[str, KnownRevision] = field(default_factory=dict)
 
     def learn(self, cluster: str, found: KnownRevision | None) -> KnownRevision | None:
-        """Save `found` if it is higher than the known revision, and return the highest one, if any."""
+        """Save `found` if it is higher than the known revision, and return the highest one, if any.
+
+        Revisions of different etcd clusters can't be compared, so the later one counts.
+        """
         known = self._revisions.get(cluster)
-        if found is not None and (known is None or found.revision > known.revision):
+        if found is not None and (known is None or _supersedes(found, known)):
             self._revisions = {**self._revisions, cluster: found}
             return found
         return known
+
+    def forget(self, cluster: str) -> None:
+        """Forget the revision of a cluster whose rollback a user has accepted."""
+        self.retain_only(self._revisions.keys() - {cluster})
 
     def retain_only(self, clusters: Container[str]) -> None:
         """Forget all other clusters."""
@@ -55,13 +58,14 @@ class HighestRevisions:
     def text(self, *, max_bytes: int) -> tuple[str, int]:
         """Return it in at most `max_bytes` bytes, and the number of clusters that were left out.
 
-        It is compact JSON: UID to revision, member and seconds since the epoch. Clusters whose revision hasn't changed
-        for the longest time are left out first.
+        It is compact JSON: UID to revision, member, seconds since the epoch and cluster ID. Clusters whose revision
+        hasn't changed for the longest time are left out first.
         """
         entries: list[str] = []
         left, revisions = max_bytes - len("{}"), self._revisions
         for cluster, found in sorted(revisions.items(), key=lambda item: item[1].at, reverse=True):
             said = [found.revision, found.member, int(found.at.timestamp())]
+            said += [] if found.cluster_id is None else [hex_id(found.cluster_id)]
             entry = f"{json.dumps(cluster)}:{json.dumps(said, separators=(',', ':'))}"
             left -= len(entry) + len(",")
             if left < 0:
@@ -73,6 +77,12 @@ class HighestRevisions:
         """Load what the previous leader has saved. Raises ValueError if `text` isn't valid."""
         for cluster, found in _known_revisions(text).items():
             self.learn(cluster, found)
+
+
+def _supersedes(found: KnownRevision, known: KnownRevision) -> bool:
+    if found.cluster_id == known.cluster_id:
+        return found.revision > known.revision
+    return found.cluster_id is not None
 
 
 def _known_revisions(text: str) -> dict[str, KnownRevision]:
@@ -90,6 +100,8 @@ def _known_revision(said: Any) -> KnownRevision:
     match said:
         case [int(revision), str(member), int(seconds)] if 0 < revision < 2**63 and 0 <= seconds < _YEAR_10000:
             return KnownRevision(member, int(revision), datetime.fromtimestamp(seconds, UTC))
+        case [revision, member, seconds, str(cluster_id)]:
+            return replace(_known_revision([revision, member, seconds]), cluster_id=int(cluster_id, 16))
     raise ValueError("an entry is not a revision, a member and seconds since the epoch")
 
 
@@ -105,23 +117,48 @@ class LastKnownState:
     highest: KnownRevision | None = None
     _cluster: str = ""
 
+    def expected(self, cluster: Cluster) -> KnownRevision | None:
+        """Return the highest revision observed so far, which each linearizable read must reach; None if unknown.
+
+        One without the cluster's ID doesn't count: a user may have recovered the cluster by hand since.
+        """
+        record, saved = cluster.record, cluster.status.get("lastKnownRevision")
+        known = [self._known(cluster)]
+        if saved is not None:
+            at = datetime.fromisoformat(saved["at"])
+            known.append(KnownRevision(saved["member"], saved["revision"], at, record.cluster_id))
+        valid = (each for each in known if each is not None and each.cluster_id == record.cluster_id)
+        current = (each for each in valid if not _is_given_up(each, cluster))
+        return max(current, key=lambda each: each.revision, default=None)
+
     def learn(self, observed: Observation) -> None:
         """Save what members report now. Data of an earlier cluster with the same name is dropped."""
-        cluster = observed.cluster.meta.uid
-        if cluster != self._cluster:
-            self._cluster, self.last, self.highest = cluster, {}, None
-        # The revisions of a restore that may still be cancelled would hide those of the old cluster.
-        run = observed.cluster.record.in_place
-        is_tentative = run is not None and run.phase in {InPlacePhase.STARTING, InPlacePhase.CANCELLING}
+        cluster, record = observed.cluster.meta.uid, observed.cluster.record
+        if (known := self._known(observed.cluster)) is not None and _is_given_up(known, observed.cluster):
+            self.ever.forget(cluster)
+        # The revisions of a restore that may still be cancelled or given up would hide those that count.
+        run = record.in_place
+        is_tentative = not record.accepts_clients or (run is not None and run.phase is InPlacePhase.CANCELLING)
         for name, view in observed.etcd.views.items():
-            if isinstance(view.status, Unknown) or is_tentative:
+            if isinstance(view.status, Unknown) or is_tentative or name in record.superseded:
                 continue
             found = self.last.get(name)
             if found is None or found.revision != view.status.revision or view.healthy:
-                self.last[name] = found = KnownRevision(name, view.status.revision, observed.at)
-            if self.highest is None or found.revision > self.highest.revision:
-                self.highest = found
-        self.highest = self.ever.learn(cluster, self.highest)
+                self.last[name] = KnownRevision(name, view.status.revision, observed.at, record.cluster_id)
+            self.ever.learn(cluster, KnownRevision(name, view.status.revision, observed.at, record.cluster_id))
+        self.highest = self.ever.learn(cluster, None)
+
+    def _known(self, cluster: Cluster) -> KnownRevision | None:
+        if cluster.meta.uid != self._cluster:
+            self._cluster, self.last, self.highest = cluster.meta.uid, {}, None
+        return self.ever.learn(self._cluster, self.highest)
+
+
+def _is_given_up(known: KnownRevision, cluster: Cluster) -> bool:
+    """Return whether a user has accepted the loss of this revision."""
+    rollback = cluster.record.rollback
+    accepted = None if rollback is None else rollback.accepted_at
+    return accepted is not None and known.at.replace(microsecond=0) <= accepted
 
 
 def of_member(memory: LastKnownState, name: str, saved: Json) -> Json | None:

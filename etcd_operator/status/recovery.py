@@ -1,4 +1,4 @@
-"""Builds `status.recovery`: what survives of a cluster without a quorum, the ways out, and the manifest for each.
+"""Builds `status.recovery`: what survives of a cluster that is lost, the ways out, and the manifest for each.
 
 It only reports. The operator never restores without being asked.
 """
@@ -15,20 +15,24 @@ from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.facts.in_place import earlier_claims, earlier_cluster_id
+from etcd_operator.plan.facts.rollback import accept_command, candidates, what_happened
 from etcd_operator.status.last_known import of_all, of_member
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
     from etcd_operator.observation import Backup, Observation
     from etcd_operator.plan.model import Plan
+    from etcd_operator.record import Rollback
     from etcd_operator.status.last_known import LastKnownState
 
 
 def recovery(observed: Observation, plan: Plan, memory: LastKnownState) -> Json | None:
-    """Return the field; None unless the plan is blocked by a lost quorum, or by the volumes of an earlier cluster."""
+    """Return the field; None unless a lost quorum, a rollback or an earlier cluster's volumes block the plan."""
     reasons = {blocker.reason for blocker in plan.blocked}
     if plan.record.in_place is not None:
         return None
+    if (rollback := plan.record.rolled_back) is not None:
+        return _rolled_back(observed, rollback)
     if BlockReason.NO_QUORUM in reasons and plan.record.accepts_clients:
         return _without_quorum(observed, hex_id(plan.record.cluster_id or 0), memory)
     if BlockReason.EARLIER_VOLUMES not in reasons or not (claims := sorted(earlier_claims(observed))):
@@ -68,16 +72,41 @@ def _without_quorum(observed: Observation, cluster_id: str, memory: LastKnownSta
     elif away:
         ways.append(f"Bring {nodes} back, and restore from the volumes (status.recovery.fromVolumes).")
         fields["fromVolumes"] = _from_volumes(observed, cluster_id)
-    if (backup := _newest_backup(observed, cluster_id)) is not None and backup.saved_at is not None:
+    way, from_backup = _backup_way(observed, cluster_id)
+    return {"plan": _text(lines, [*ways, way]), **fields, **from_backup}
+
+
+def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
+    cluster = observed.cluster
+    cluster_id, ways, fields = hex_id(cluster.record.cluster_id or 0), list[str](), dict[str, str]()
+    newer = [name for name in candidates(cluster, rollback) if not _why_gone(observed, name)]
+    if newer:
         ways.append(
-            f"Restore the backup of {timestamp(backup.saved_at)} (status.recovery.fromBackup): all writes after "
-            f"revision {backup.revision} are lost."
+            f"Restore from the volume of {' or '.join(newer)} (status.recovery.fromVolumes): writes that were made "
+            "after the rollback are lost. The EtcdRestore reports the revision that it finds."
         )
-        fields["fromBackup"] = _from_backup(observed, cluster_id, backup)
-    else:
-        ways.append("No EtcdBackup of this cluster is known. `etcd-backup list` shows the backups in a store.")
-    lines += (f"{number}. {way}" for number, way in enumerate(ways, 1))
-    return {"plan": "".join(f"{line}\n" for line in lines), **fields}
+        claim = f"\n    claimName: {newer[0]}" if len(newer) == 1 else ""
+        fields["fromVolumes"] = _from_volumes(observed, cluster_id, claim)
+    way, from_backup = _backup_way(observed, cluster_id)
+    ways += [way, f"Go on from revision {rollback.found}: {accept_command(cluster, rollback)}"]
+    lines = [f"{what_happened(cluster, rollback)}.", f"Revision {rollback.expected} was seen on {rollback.member}."]
+    return {"plan": _text(lines, ways), **fields, **from_backup}
+
+
+def _backup_way(observed: Observation, cluster_id: str) -> tuple[str, Json]:
+    backup = _newest_backup(observed, cluster_id)
+    if backup is None or backup.saved_at is None:
+        return "No EtcdBackup of this cluster is known. `etcd-backup list` shows the backups in a store.", {}
+    way = (
+        f"Restore the backup of {timestamp(backup.saved_at)} (status.recovery.fromBackup): all writes after "
+        f"revision {backup.revision} are lost."
+    )
+    return way, {"fromBackup": _from_backup(observed, cluster_id, backup)}
+
+
+def _text(lines: list[str], ways: list[str]) -> str:
+    numbered = (f"{number}. {way}" for number, way in enumerate(ways, 1))
+    return "".join(f"{line}\n" for line in (*lines, *numbered))
 
 
 def _why_gone(observed: Observation, member: str) -> str:
@@ -115,12 +144,20 @@ def _newest_backup(observed: Observation, cluster_id: str) -> Backup | None:
     backups = () if isinstance(observed.backups, Unknown) else observed.backups
     good = (each for each in backups if each.phase is BackupPhase.COMPLETE and each.tested is not False)
     return max(
-        (each for each in good if each.path and each.cluster_id in ids), key=lambda each: each.revision, default=None
+        (each for each in good if each.path and each.cluster_id in ids),
+        key=lambda each: (_is_current(observed, each), each.revision),
+        default=None,
     )
 
 
-def _from_volumes(observed: Observation, cluster_id: str) -> str:
-    return _manifest(observed, cluster_id, "volumes", f'volumes:\n    clusterID: "{cluster_id}"')
+def _is_current(observed: Observation, backup: Backup) -> bool:
+    """Return whether the backup is from after an accepted rollback. An earlier one may have a higher revision."""
+    accepted = None if observed.cluster.record.rollback is None else observed.cluster.record.rollback.accepted_at
+    return accepted is not None and backup.saved_at is not None and backup.saved_at >= accepted
+
+
+def _from_volumes(observed: Observation, cluster_id: str, claim: str = "") -> str:
+    return _manifest(observed, cluster_id, "volumes", f'volumes:\n    clusterID: "{cluster_id}"{claim}')
 
 
 def _from_backup(observed: Observation, cluster_id: str, backup: Backup) -> str:

@@ -251,8 +251,8 @@ MEMBERS = (
         ),
         (
             "no member gets traffic before bootstrap",
-            "        state.record.accepts_clients\n        and (leaving",
-            "        (leaving",
+            "        state.record.accepts_clients\n        and not",
+            "        not",
         ),
         (
             "a member that is being removed gets no traffic again",

@@ -159,8 +159,8 @@ BLOCKERS = mutations(
     "plan/blockers.py",
     (
         "an unusable CA is reported",
-        "(*_of_cas(state), *restore_blockers(state),",
-        "(*restore_blockers(state),",
+        "*_of_cas(state), *restore_blockers(state),",
+        "*restore_blockers(state),",
     ),
     (
         "a lost quorum is reported",

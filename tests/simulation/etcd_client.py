@@ -32,6 +32,7 @@ class SimEtcdClient:
         self._wire = wire
         self._unreached = unreached
         self._observing = True
+        self._applied: dict[str, int] = {}
 
     def finish_observing(self) -> None:
         """Answer from the current state from now on: the operator has observed, and acts now."""
@@ -54,7 +55,7 @@ class SimEtcdClient:
             raft_term=term,
             raft_index=length,
             raft_applied_index=length,
-            revision=data.log.revision,
+            revision=self._applied.get(at.member, data.log.revision),
             version=process.version,
             db_size=20480,
             is_learner=process.learns,
@@ -75,9 +76,11 @@ class SimEtcdClient:
         return process is not None and at.member not in self._unreached and view.reads_ok(process)
 
     async def member_list(self, at: Endpoint, *, within: float) -> MemberList:  # noqa: ARG002
-        """See `EtcdClient.member_list`."""
+        """See `EtcdClient.member_list`. Afterwards, the member's status has every committed write."""
         process = self._dial_voter(at, "MemberList")
-        return _list(self._leader(at, process, "MemberList").data, process)
+        agreed = self._leader(at, process, "MemberList").data
+        self._applied[at.member] = agreed.log.revision
+        return _list(agreed, process)
 
     async def get(
         self,

@@ -184,7 +184,8 @@ def _stale(moment: Moment, earlier: list[Moment]) -> Iterator[Disturbance]:
         yield Disturbance(past=behind.world.etcd)
     for past in (earlier[-1:], earlier[-3:-2]):
         for observed in past:
-            yield Disturbance(stale=dict.fromkeys(STALE, observed.world.server), past=observed.world.etcd, frozen=True)
+            then = observed.world
+            yield Disturbance(stale=dict.fromkeys(STALE, then.server), past=then.etcd, frozen=True, lease=then.lease)
 
 
 def _on_their_way(past: Moment, *, age: timedelta) -> tuple[Call | Change, ...]:

@@ -42,6 +42,7 @@ _IGNORED = (
     "newRevision",
     "lastRevision",
     "completedAt",
+    "acceptedAt",
 )
 _BLOB = re.compile(r"blob:[0-9a-f]{16}")
 _CACHE: dict[str, tuple[str, ...]] = {}
@@ -205,6 +206,9 @@ def _history(world: World) -> Iterator[str]:
     yield f"history: {world.phase} {world.operator_down} {len(history.acknowledged)}"
     lineage = world.lineage
     yield f"lineage: {lineage.running} {lineage.completed} {lineage.misled} {lineage.newest_write}"
+    if world.copies:
+        seen = [entry[0] for entry in json.loads(world.lease).values()]
+        yield f"copies: {sorted(len(data.log.entries) for data in world.copies.values())} {seen}"
     yield f"owed: {sorted(owed(world))}"
     for what in ("served", "voted", "removed", "removed_by_operator", "removed_by_user"):
         yield from (f"{what}: {name}" for name in getattr(history, what))

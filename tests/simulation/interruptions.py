@@ -15,6 +15,7 @@ from tests.simulation import (
     membership,
     outcomes,
     restores,
+    rollbacks,
     rollouts,
     storage,
     triggers,
@@ -150,6 +151,7 @@ ALL: dict[str, tuple[Scenario, tuple[Event, ...]]] = {
         (restores.RESTORE, _DURING_RESTORE),
         (restores.OLD_STATUS, _OLD_STATUSES),
         *in_place_accidents.ALL,
+        *rollbacks.AT_EVERY_MOMENT,
         (
             SCALE_UP,
             _during_change(*_member_accidents(3), *_member_accidents(3, 4)[:6], *_member_accidents(0), sizes=(3, 1)),

@@ -21,7 +21,7 @@ Besides, the operator touches no object that isn't its own, does nothing while p
 reach only voters for which bootstrap is disabled, and are sent to other members before one stops. The budget counts a
 voter before it votes. Claims can only grow, one at a time. There are never more members than requested, except for one
 while members are replaced for their volumes. I13 and the liveness rules are checked at the end of a run (outcomes.py),
-L4 by `rest`. restore_invariants.py has the rules of a restore in place.
+L4 by `rest`. restore_invariants.py has the rules of a restore in place, and rollback_invariants.py those of a rollback.
 
 Three rules can't be broken in a world with one cluster and one operator. Other tests check them:
 
@@ -140,8 +140,9 @@ def _writes_safely(world: World, call: Call, *, late: bool) -> None:
 
 
 def _stops_for_restore(world: World, call: Call) -> bool:
-    """Return whether the Pod is one of a restore, or the status says that a restore stops the members."""
-    return world.record.is_fenced or restores(world.server.get(call.kind, call.namespace, call.name))
+    """Return whether the Pod is one of a restore, or the status says that a restore or a rollback stops the member."""
+    is_held = bool(world.lineage.put_back) and call.name not in world.lineage.put_back
+    return is_held or world.record.is_fenced or restores(world.server.get(call.kind, call.namespace, call.name))
 
 
 def after_call(world: World, call: Call | Change) -> History:
@@ -486,7 +487,7 @@ def check_always(world: World) -> History:
         name = pod["metadata"]["name"]
         require(world, name not in may_bootstrap(world, name), f"clients reach {name}, which may still bootstrap")
         require(world, name not in known.learners, f"clients reach {name}, which has no vote")
-    in_charge = known.agreed and (world.bootstrapped or "inPlace" not in world.status)
+    in_charge = known.agreed and (world.bootstrapped or "inPlace" not in world.status) and not world.lineage.undone
     return replace(
         history,
         served=history.served | (known.started if reached else frozenset()),

@@ -31,7 +31,8 @@ class Lineage:
     `asked` are all EtcdRestores that ever existed, `running` is the last one that began, and `completed` have replaced
     a cluster, all by UID. `attempts` are members that a restore has named, unless they were members when it completed.
     `misled` is whether a user has listed a node as stopped that wasn't. `rewound` is whether Kubernetes was put back to
-    an earlier moment, and `newest_write` is the last one before that.
+    an earlier moment, and `newest_write` is the last one before that. The volumes of the members in `put_back`
+    were replaced by earlier copies, which lack the writes in `undone`.
     """
 
     cluster_id: str = ""
@@ -45,6 +46,8 @@ class Lineage:
     misled: bool = False
     rewound: bool = False
     newest_write: tuple[bytes, bytes] | None = None
+    put_back: frozenset[str] = frozenset()
+    undone: Writes = frozenset()
 
 
 def writes_in(data: DataDirectory) -> Writes:
@@ -55,7 +58,9 @@ def writes_in(data: DataDirectory) -> Writes:
 def owed(world: World) -> Writes:
     """Return the writes that the cluster in charge must have."""
     history, lineage = world.history, world.lineage
-    return (frozenset((*history.restored, *history.acknowledged)) - lineage.discarded) | lineage.inherited
+    return (
+        frozenset((*history.restored, *history.acknowledged)) - lineage.discarded - lineage.undone
+    ) | lineage.inherited
 
 
 def recreated(world: World) -> Lineage:

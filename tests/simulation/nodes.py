@@ -144,7 +144,7 @@ class Nodes:
     def step(self) -> None:
         """Advance each Pod by one container, and let Kubernetes react to silent nodes."""
         for pod in self.server.list(Kind.POD):
-            if pod["metadata"]["name"] in self.stalled or _failed(pod):
+            if pod["metadata"]["name"] in self.stalled or _failed(pod) or pod["spec"].get("schedulingGates"):
                 continue
             if "nodeName" not in pod["spec"]:
                 schedule(self.server, self.etcd, pod)

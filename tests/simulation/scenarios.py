@@ -12,6 +12,7 @@ from tests.simulation import (
     membership,
     pruning,
     restores,
+    rollbacks,
     rollouts,
     volume_changes,
 )
@@ -43,6 +44,7 @@ ALL = (
     *restores.ALL,
     *in_place.ALL,
     *injections.ALL,
+    *rollbacks.ALL,
     *rollouts.ALL,
     *volume_changes.ALL,
 )

@@ -26,6 +26,7 @@ MAIN = (
     "volumes grow",
     "restored with 3 members",
     "restored from volumes after 2 of 3 members are lost by claim",
+    "2 of 3 volumes are put back",
 )
 """The scenarios that are disturbed at every step even with `--disturb=main`."""
 

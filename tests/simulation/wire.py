@@ -36,8 +36,8 @@ class Disturbance:
 
     `stale` has an earlier state of the server for some kinds. `past` is an earlier state of etcd, in which members
     answer for themselves. The member list needs a quorum, so it is never outdated unless the whole reconcile is
-    `frozen`: then the operator has observed, was stopped, and now acts on what it saw. The empty fate is an ordinary
-    reconcile.
+    `frozen`: then the operator has observed, was stopped, and now acts on what it saw, with the revisions that `lease`
+    had then. The empty fate is an ordinary reconcile.
     """
 
     at: int | None = None
@@ -45,6 +45,7 @@ class Disturbance:
     stale: Mapping[Kind, ApiServer] = field(default_factory=dict)
     past: Etcd | None = None
     frozen: bool = False
+    lease: str = ""
 
     def of(self, number: int) -> CallFailure | None:
         """Return what goes wrong with the call of this number, counted from 0."""

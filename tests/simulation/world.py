@@ -26,8 +26,10 @@ from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, ENDPOINTS, KE
 from etcd_operator.runtime.backoff import LAST_RETRY
 from etcd_operator.runtime.calls import Calls
 from etcd_operator.runtime.events import Recorder
+from etcd_operator.runtime.lease import MAX_BYTES
 from etcd_operator.runtime.metrics import Metrics
-from tests.simulation import invariants, restore_invariants
+from etcd_operator.status.last_known import HighestRevisions, LastKnownState
+from tests.simulation import invariants, restore_invariants, rollback_invariants
 from tests.simulation.changes import Change
 from tests.simulation.controllers import collect_garbage, expand_volumes, release_claims, take_backups
 from tests.simulation.etcd import Etcd
@@ -42,10 +44,12 @@ from tests.simulation.wire import Connection, Crashed, Disturbance
 
 if TYPE_CHECKING:
     import asyncio
+    from collections.abc import Mapping
 
     from etcd_operator.kube.port import Json
     from etcd_operator.record import MembershipRecord
     from tests.simulation.kube_client import Call
+    from tests.simulation.raft import DataDirectory
     from tests.simulation.scenario import Event, Scenario
 
 TICK = timedelta(seconds=1)
@@ -62,6 +66,12 @@ LEASE = 10.0
 
 _START_CHECK = OperatorImage("example.com/etcd-operator:1", "IfNotPresent", ())
 _METRICS = Metrics()
+
+
+def _memory(lease: str) -> LastKnownState:
+    ever = HighestRevisions()
+    ever.take_over(lease)
+    return LastKnownState(ever)
 
 
 async def _no_progress(_: str) -> int | None:
@@ -100,7 +110,8 @@ class World:
     `changed` is when something last did. `observed` are the objects before the operator's last reconcile, and `calls`
     its writes and changes. It saw an earlier state of the kinds in `stale_kinds`, can't reach the members in
     `unreachable`, and reconciles again after `requeue_after` seconds. `statuses` has the first status with each record,
-    and `snapshots` has all objects at each moment of a restore in place.
+    and `snapshots` has all objects at each moment of a restore in place. `lease` has the highest revisions for the next
+    process, and `copies` what someone has copied of the volumes, by the UID of the claim.
     """
 
     scenario: Scenario
@@ -121,6 +132,8 @@ class World:
     stale_kinds: frozenset[Kind] = frozenset()
     unreachable: frozenset[str] = frozenset()
     requeue_after: float = 0.0
+    lease: str = "{}"
+    copies: Mapping[str, DataDirectory] = field(default_factory=dict, repr=False)
     statuses: tuple[Json, ...] = field(default=(), repr=False)
     snapshots: tuple[ApiServer, ...] = field(default=(), repr=False)
     log_lines: tuple[str, ...] = field(default=(), repr=False)
@@ -275,6 +288,7 @@ class World:
                 name=NAME,
                 remaining=lambda: LEASE,
                 progress=_no_progress,
+                memory=_memory(self.lease),
             )
         operator = replace(
             self.operator,
@@ -290,7 +304,7 @@ class World:
             _nodes=replace(self.operator._nodes),  # noqa: SLF001
             _steps=Calls(),
             _events=Calls(),
-            memory=deepcopy(self.operator.memory),
+            memory=_memory(fate.lease) if fate.frozen else deepcopy(self.operator.memory),
         )
         self.requeue_after, self.stale_kinds = 0.0, frozenset(fate.stale)
         try:
@@ -308,6 +322,9 @@ class World:
             invariants.require(
                 self, 0 <= self.requeue_after <= 60, f"L4: the next reconcile is in {self.requeue_after} s"
             )
+        if self.operator is not None:
+            operator.memory.ever.take_over(self.lease if fate.frozen else "{}")
+            self.lease = operator.memory.ever.text(max_bytes=MAX_BYTES)[0]
         self.lineage = followed(self)
         self._report_restores(kube, recorder)
         if self._violated is not None:
@@ -349,6 +366,7 @@ class World:
         try:
             invariants.check_call(self, call, late=False)
             restore_invariants.check_call(self, call, late=False)
+            rollback_invariants.check_call(self, call)
         except invariants.Violated as violated:
             self._violated = violated  # the operator may report another error of the same reconcile
             raise

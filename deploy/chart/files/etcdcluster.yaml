@@ -1124,6 +1124,18 @@ spec:
                         properties:
                           member: {type: string}
                           node: {type: string}
+                    rollback:
+                      description: The last time that a quorum returned a lower revision than before.
+                      type: object
+                      required: [expectedRevision, reportedBy, foundRevision, since, behind, held]
+                      properties:
+                        expectedRevision: {type: integer, format: int64, description: The highest revision seen before.}
+                        reportedBy: {type: string, description: The member that had reported it.}
+                        foundRevision: {type: integer, format: int64, description: What the quorum returned.}
+                        since: {type: string, format: date-time}
+                        behind: {type: array, items: {type: string}, description: Members that lack writes.}
+                        held: {type: array, items: {type: string}, description: "Members that may have them, and don't start."}
+                        acceptedAt: {type: string, format: date-time, description: When a user accepted the loss.}
                     pendingCleanup:
                       description: Former members with objects that have yet to be deleted.
                       type: array
@@ -1224,7 +1236,7 @@ spec:
                     membership: *membership
                     restore: *restore
                 recovery:
-                  description: The ways out, while there is no quorum or a deleted EtcdCluster has left volumes.
+                  description: The ways out, while there is no quorum, the data is rolled back, or a deleted EtcdCluster has left volumes.
                   type: object
                   required: [plan]
                   properties:

@@ -118,6 +118,8 @@ def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
         yield f"EtcdCluster {name} is paused"
     if cluster.record.is_fenced:
         yield f"EtcdCluster {name} is being restored"
+    if cluster.record.rolled_back:
+        yield f"the data of EtcdCluster {name} was rolled back"
     if not cluster.record.accepts_clients:
         yield f"EtcdCluster {name} has not started yet"
     if not cluster.spec.replicas:
@@ -143,9 +145,8 @@ def _running(observed: BackupObservation, job: BackupJob, agent: OperatorImage) 
     phase = BackupPhase.TESTING if saved else BackupPhase.SAVING
     if job.meta.deleting:
         return BackupPlan(phase, observed.status.get("message", ""))
-    if job.pod_ends_by is not None and observed.at - job.pod_ends_by > POD_ENDS_WITHIN:
-        # Kubernetes starts no other Pod before this one has ended, which a lost node never reports.
-        return BackupPlan(phase, steps=(Delete(Kind.JOB, job.meta, "its node is lost; another Job continues"),))
+    if why := _why_interrupted(observed, job):
+        return BackupPlan(phase, steps=(Delete(Kind.JOB, job.meta, why),))
     if not job.ended:
         outdated = job.error and not saved and (body := _job(observed, agent)) and spec_hash(body) != job.spec_hash
         again = Delete(Kind.JOB, job.meta, "it can't start, and its settings have changed")
@@ -163,6 +164,15 @@ def _running(observed: BackupObservation, job: BackupJob, agent: OperatorImage) 
     end = Delete(Kind.JOB, job.meta, f"{observed.backup.meta.name} is complete")
     message = "" if job.kept is not None else job.error
     return BackupPlan(BackupPhase.TESTING, message, (end, *gone), has_result=True)
+
+
+def _why_interrupted(observed: BackupObservation, job: BackupJob) -> str:
+    """Return why the Job must make way for a later one; empty if it may go on."""
+    if job.pod_ends_by is not None and observed.at - job.pod_ends_by > POD_ENDS_WITHIN:
+        # Kubernetes starts no other Pod before this one has ended, which a lost node never reports.
+        return "its node is lost; another Job continues"
+    rolled_back = observed.cluster is not None and observed.cluster.record.rolled_back
+    return "the data was rolled back, so no backup may be pruned" if rolled_back and not job.ended else ""
 
 
 def _cause(observed: BackupObservation, job: BackupJob) -> str:

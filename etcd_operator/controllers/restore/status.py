@@ -117,7 +117,7 @@ def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
             "nothing is restored. To replace this cluster, apply a new EtcdRestore with its ID"
         )
         return _only(Phase.REJECTED, words)
-    if spec.uses_own_volumes and _has_quorum(cluster):
+    if spec.uses_own_volumes and _has_quorum(cluster) and not record.rolled_back:
         if not _has_waited(observed):
             return _only(Phase.PENDING, f"the status of {name} says that a quorum serves: checking that")
         words = f"a quorum of {name} serves with all data of its volumes, and the operator replaces lost members"

@@ -30,7 +30,7 @@ def may_start(state: ClusterState, spec: RestoreSpec) -> bool:
 
 def is_needless(state: ClusterState, spec: RestoreSpec) -> bool:
     """Return whether the EtcdRestore would stop a quorum that serves, only to come back with the same data."""
-    return spec.uses_own_volumes and state.membership is not None
+    return spec.uses_own_volumes and state.membership is not None and not state.record.rolled_back
 
 
 def earlier_claims(observed: Observation) -> dict[str, Claim]:
@@ -65,6 +65,7 @@ def last_revision(state: ClusterState) -> int:
     statuses = (view.status for name, view in observed.etcd.views.items() if name in record.all_members)
     return max(
         int(observed.cluster.status.get("lastKnownRevision", {}).get("revision", 0)),
+        0 if record.rollback is None else record.rollback.expected,
         0 if record.restore is None else record.restore.new_revision,
         *(status.revision for status in statuses if not isinstance(status, Unknown)),
     )

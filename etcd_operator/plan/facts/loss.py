@@ -47,6 +47,9 @@ class NodeOutage:
 
 def loss(state: ClusterState, member: str) -> Loss | None:
     """Return why `member` is lost; None if it responds or may come back."""
+    if member in state.record.superseded:
+        words = f"{member} may have data from before the rollback that a user has accepted"
+        return Loss(RemovalCause.DATA_LOST, words, state.observed.at)
     view = state.observed.etcd.views.get(member)
     if view is not None and (view.healthy or view.reads_ok) and not _wrong_member_data(state, member):
         return None

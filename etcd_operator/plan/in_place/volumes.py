@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Claim, RestorePod, RestoreRequest
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
+    from etcd_operator.record import Rollback
 
 _ACTION = "find the best volume"
 
@@ -46,11 +47,13 @@ class _Survey:
 def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest, source: VolumeSource) -> Plan:
     """Inspect the volumes, and record the best one with the first member of `new`. No member may run on them.
 
-    The best log is that with the highest term and index, by which Raft elects a leader.
+    The best log is that with the highest term and index, by which Raft elects a leader. After a rollback, the
+    members with the old data have elected one in a higher term, so the other volumes come first.
     """
     survey = _survey(old, request, source)
     voters = old.record.voters if old.record.cluster_id == source.cluster_id else ()
-    majority = bool(voters) and len(survey.logs.keys() & voters) >= quorum(len(voters))
+    rollback = old.record.rolled_back if voters else None
+    majority = bool(voters) and rollback is None and len(survey.logs.keys() & voters) >= quorum(len(voters))
     if survey.awaited and not majority:
         words = f"inspecting the volumes of {', '.join(survey.awaited)}"
         return Plan(Action.INSPECT_VOLUMES, words, new.record, tuple(survey.steps), tuple(survey.blocked), 1.0)
@@ -60,7 +63,7 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
         return Plan(
             Action.INSPECT_VOLUMES, words, new.record, blocked=(Blocker(_ACTION, BlockReason.NO_USABLE_VOLUME, words),)
         )
-    name, log = max(survey.logs.items(), key=lambda each: (each[1].term, each[1].index, each[0]))
+    name, log = max(survey.logs.items(), key=lambda each: _rank(each[0], each[1], rollback))
     restore = Restore(
         store_name="",
         requested_path=request.spec.source.path or "",
@@ -74,6 +77,11 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
     )
     words = f"{name} has the best log of {len(survey.logs)}, up to term {log.term} and index {log.index}{without}"
     return save(Action.INSPECT_VOLUMES, words, first_record(new, restore))
+
+
+def _rank(name: str, log: VolumeLog, rollback: Rollback | None) -> tuple[bool, int, int, str]:
+    is_newer = rollback is not None and name not in rollback.behind and log.revision >= rollback.found
+    return is_newer, log.term, log.index, name
 
 
 def _no_claim(source: VolumeSource) -> str:

@@ -12,6 +12,7 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.credentials import bootstrap_disabled, may_bootstrap
 from etcd_operator.plan.facts.joining import promotable
 from etcd_operator.plan.facts.restarts import is_next
+from etcd_operator.plan.facts.rollback import behind
 from etcd_operator.plan.facts.volumes import is_too_small, volume_lost_before_use, volume_mismatch
 from etcd_operator.plan.model import Create, Delete, Patch, Plan
 from etcd_operator.plan.state import act, wait
@@ -245,6 +246,8 @@ def _may_serve(state: ClusterState, member: str) -> bool:
     leaving = state.record.removing
     return (
         state.record.accepts_clients
+        and not state.record.rolled_back
+        and member not in (*state.record.held, *behind(state))
         and (leaving is None or leaving.member != member)
         and not is_next(state, member)
         and entry is not None

@@ -17,11 +17,13 @@ from etcd_operator.plan.model import Create, Delete, Plan
 from etcd_operator.plan.state import REQUEUE_SOON
 from etcd_operator.record import RemovalCause, VolumeCheck
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import HELD, TRUE
 from etcd_operator.resources.pod import FirstStart, InitialClusterState, Restart, member_pod
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from etcd_operator.api.cluster import Json
     from etcd_operator.observation import Pod
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
@@ -138,7 +140,7 @@ def _steps(state: ClusterState, member: str) -> Iterator[Step]:
         elif pod is not None and not pod.meta.deleting:
             yield Delete(Kind.POD, pod.meta, why)
     elif pod is not None:
-        reason = _wrong(state, member, pod)
+        reason = None if member in state.record.held else _released(pod) or _wrong(state, member, pod)
         if reason and not pod.meta.deleting:
             yield Delete(Kind.POD, pod.meta, reason)
     elif (
@@ -148,7 +150,19 @@ def _steps(state: ClusterState, member: str) -> Iterator[Step]:
         if start is not None:
             spec, leaving = state.spec_of(member), leaving_members(state)
             body = member_pod(identity, spec, member, start=start, start_check=state.start_check, leaving=leaving)
-            yield Create(Kind.POD, member, body, f"creating Pod {member}")
+            yield Create(
+                Kind.POD, member, _gated(body) if member in state.record.held else body, f"creating Pod {member}"
+            )
+
+
+def _gated(body: Json) -> Json:
+    """Return a Pod that Kubernetes doesn't schedule, and lists as SchedulingGated."""
+    about = {**body["metadata"], "annotations": {**body["metadata"]["annotations"], HELD: TRUE}}
+    return {**body, "metadata": about, "spec": {**body["spec"], "schedulingGates": [{"name": HELD}]}}
+
+
+def _released(pod: Pod) -> str | None:
+    return f"{pod.member} may start again" if HELD in pod.meta.annotations and pod.node is None else None
 
 
 def _addresses_known(state: ClusterState, member: str) -> bool:

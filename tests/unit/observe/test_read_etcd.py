@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_operator.observation import Unauthorized, Unknown
+from etcd_operator.etcd.errors import UnreachableError
+from etcd_operator.observation import KnownRevision, Unauthorized, Unknown
 from etcd_operator.observe import etcd as etcd_reader
 from etcd_operator.observe.etcd import DEADLINE, SHORT_DEADLINE
 from etcd_operator.observe.kubernetes import Objects
@@ -16,6 +17,7 @@ from tests.builders import (
     CLUSTER_ID,
     IDENTITY,
     MEMBERS,
+    NOW,
     Stage,
     a_member,
     a_member_list,
@@ -45,7 +47,7 @@ def answering(*names: str) -> FakeEtcd:
     )
 
 
-async def read(etcd: FakeEtcd, observed: Observation) -> Etcd:
+async def read(etcd: FakeEtcd, observed: Observation, highest: KnownRevision | None = None) -> Etcd:
     """Ask the members of `observed`."""
     objects = Objects(
         observed.cluster,
@@ -57,7 +59,7 @@ async def read(etcd: FakeEtcd, observed: Observation) -> Etcd:
         observed.unowned,
         observed.nodes,
     )
-    return await etcd_reader.read(etcd, objects)
+    return await etcd_reader.read(etcd, objects, highest)
 
 
 async def test_every_running_member_is_asked_at_the_address_of_its_pod() -> None:
@@ -228,3 +230,39 @@ async def test_only_members_that_receive_no_traffic_yet_are_asked_at_their_metri
     }
     assert etcd.asked_at_metrics_port == [MEMBERS[2]]
     assert {at.metrics_url for at in etcd.asked} == {"http://10.244.1.7:2381"}
+
+
+class Catching(FakeEtcd):
+    """An etcd whose members answer the second request for their status with `then`: a revision, or no answer."""
+
+    then = None
+
+    async def status(self, at, *, within):
+        """See `EtcdClient.status`."""
+        first = at not in self.asked
+        found = await super().status(at, within=within)
+        if not first and self.then is None:
+            raise UnreachableError(f"{at.member}, Status", "connection refused")
+        return found if first else replace(found, revision=self.then)
+
+
+async def below(then):
+    """Return the answers of a member at revision 1, after the operator has seen revision 100."""
+    etcd = Catching(statuses={A.name: a_status(A, leader=A)}, lists={A.name: AGREED})
+    etcd.then = then
+    return await read(etcd, an_observation(Stage.STABLE), KnownRevision(A.name, 100, NOW))
+
+
+@pytest.mark.parametrize(("then", "behind_at"), [(100, None), (99, 99)])
+async def test_a_member_is_behind_only_if_it_still_is_after_a_linearizable_read(then, behind_at):
+    assert (await below(then)).views[A.name].behind_at == behind_at
+
+
+async def test_a_member_list_does_not_count_while_its_revision_is_in_doubt():
+    assert isinstance((await below(None)).members, Unknown)
+
+
+async def test_a_member_without_a_quorum_is_not_behind():
+    etcd = FakeEtcd(statuses={A.name: a_status(A, leader=A)})
+    found = await read(etcd, an_observation(Stage.STABLE), KnownRevision(A.name, 100, NOW))
+    assert found.views[A.name].behind_at is None

@@ -8,6 +8,7 @@ import pytest
 from etcd_operator.agent_api.reports import RestoreReports
 from etcd_operator.observation import Cause, Problem, Unknown, UnownedObject
 from etcd_operator.plan.model import CreateCA
+from etcd_operator.record import Rollback
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CLUSTER_ID as ID_LABEL
 from etcd_operator.resources.ownership import CLUSTER_UID
@@ -93,6 +94,25 @@ def test_no_volume_is_inspected_while_a_member_may_write_to_one():
 )
 def test_the_best_log_of_a_majority_or_of_all_that_are_left_is_the_source(reports, source):
     assert source_of(inspected(reports=reports)) == source
+
+
+@pytest.mark.parametrize(
+    ("found", "reports", "source"),
+    [
+        (500, {A: log(3, 80), B: log(3, 80)}, None),
+        (500, {A: log(3, 80), B: log(3, 79), C: log(2, 90)}, (C, False)),
+        (700, {A: log(3, 80), B: log(3, 79), C: log(2, 10)}, (A, False)),
+    ],
+    ids=["awaited", "newer", "even older"],
+)
+def test_after_a_rollback_the_source_is_a_volume_that_was_not_behind(found, reports, source):
+    rolled_back = with_record(FENCED, rollback=Rollback(900, C, found, NOW, behind=(A, B), held=(C,)))
+    assert source_of(inspected(rolled_back, reports=reports)) == source
+
+
+def test_after_a_rollback_a_quorum_does_not_make_the_restore_needless():
+    rolled_back = with_record(SERVING, rollback=Rollback(900, C, 500, NOW, behind=(A, B)))
+    assert phase_of(decide(replace(rolled_back, restores=(a_request(VOLUMES),)))) == "Preparing"
 
 
 def test_the_log_of_a_member_that_was_removed_is_no_source():

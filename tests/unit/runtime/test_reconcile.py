@@ -627,9 +627,8 @@ async def test_a_new_process_reports_the_highest_revision_that_the_last_one_obse
     for revision, members in ((300, lost), (100, [survivor])):
         for name in members:
             stand.etcd.statuses[name] = replace(stand.etcd.statuses[name], revision=revision)
-    stand.kube.calls.clear()
-    await stand.reconcile(2)
-    assert stand.kube.writes == []
+    del stand.etcd.lists[survivor]  # it is cut off from the others
+    await stand.settled()
 
     left, _ = stand.ever.text(max_bytes=1000)
     stand.etcd.lists.clear()

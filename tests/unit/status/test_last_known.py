@@ -12,7 +12,18 @@ import pytest
 from etcd_operator.observation import Unknown
 from etcd_operator.status import document
 from etcd_operator.status.last_known import HighestRevisions, KnownRevision, LastKnownState, of_all, of_member
-from tests.builders import IDENTITY, MEMBERS, NOW, Stage, an_observation, losing, not_responding, reporting, with_status
+from tests.builders import (
+    CLUSTER_ID,
+    IDENTITY,
+    MEMBERS,
+    NOW,
+    Stage,
+    an_observation,
+    losing,
+    not_responding,
+    reporting,
+    with_status,
+)
 from tests.unit.status.write import status_of
 
 if TYPE_CHECKING:
@@ -82,20 +93,20 @@ def of_another_cluster(observed: Observation, uid: str) -> Observation:
 
 def test_the_highest_revision_is_remembered_with_its_member_and_time() -> None:
     memory = state_after(written(STABLE, a=5, b=7, c=6), at(written(STABLE, a=6, b=6, c=6), 9))
-    assert memory.highest == KnownRevision(B, 7, NOW)
+    assert memory.highest == KnownRevision(B, 7, NOW, CLUSTER_ID)
 
 
 def test_the_time_of_the_highest_revision_is_when_it_was_first_observed() -> None:
     memory = state_after(written(STABLE, a=7), at(written(STABLE, a=7, b=7), 9))
-    assert memory.highest == KnownRevision(A, 7, NOW)
+    assert memory.highest == KnownRevision(A, 7, NOW, CLUSTER_ID)
 
 
 def test_the_last_revision_of_each_member_is_remembered() -> None:
     memory = state_after(BEFORE, at(not_responding(written(STABLE, a=301), C), 9))
     assert memory.last == {
-        A: KnownRevision(A, 301, moment("12:00:09")),
-        B: KnownRevision(B, 1, moment("12:00:09")),
-        C: KnownRevision(C, 100, NOW),
+        A: KnownRevision(A, 301, moment("12:00:09"), CLUSTER_ID),
+        B: KnownRevision(B, 1, moment("12:00:09"), CLUSTER_ID),
+        C: KnownRevision(C, 100, NOW, CLUSTER_ID),
     }
 
 
@@ -106,7 +117,7 @@ def test_the_time_of_a_healthy_members_revision_is_always_the_current_one() -> N
 def test_the_time_of_a_revision_without_a_quorum_changes_only_with_the_revision() -> None:
     assert state_after(LOST, at(LOST, 9)).last[C].at == NOW
     moved = at(written(LOST, c=101), 9)
-    assert state_after(LOST, moved).last[C] == KnownRevision(C, 101, moment("12:00:09"))
+    assert state_after(LOST, moved).last[C] == KnownRevision(C, 101, moment("12:00:09"), CLUSTER_ID)
 
 
 def test_a_member_that_never_responded_has_no_known_revision() -> None:
@@ -183,7 +194,7 @@ def test_no_last_known_revision_is_reported_before_the_cluster_has_bootstrapped(
 
 
 def test_the_lease_data_is_short_and_has_no_names_of_clusters() -> None:
-    assert lease_data(BEFORE) == f'{{"{IDENTITY.uid}":[300,"{A}",{int(NOW.timestamp())}]}}'
+    assert lease_data(BEFORE) == f'{{"{IDENTITY.uid}":[300,"{A}",{int(NOW.timestamp())},"{CLUSTER_ID:x}"]}}'
     assert lease_data() == "{}"
 
 
@@ -207,20 +218,20 @@ def test_a_leader_hands_over_the_revisions_that_it_has_received() -> None:
 def test_the_higher_one_of_the_observed_and_the_received_revision_counts() -> None:
     memory = state_from(lease_data(BEFORE))
     memory.learn(at(written(STABLE, b=299), 9))
-    assert memory.highest == KnownRevision(A, 300, NOW)
+    assert memory.highest == KnownRevision(A, 300, NOW, CLUSTER_ID)
     memory.learn(at(written(STABLE, b=301), 18))
-    assert memory.highest == KnownRevision(B, 301, moment("12:00:18"))
+    assert memory.highest == KnownRevision(B, 301, moment("12:00:18"), CLUSTER_ID)
     memory.ever.take_over(lease_data(BEFORE))
     memory.learn(at(written(STABLE, b=301), 27))
-    assert memory.highest == KnownRevision(B, 301, moment("12:00:18"))
+    assert memory.highest == KnownRevision(B, 301, moment("12:00:18"), CLUSTER_ID)
 
 
 def test_a_new_cluster_with_the_same_name_does_not_get_the_earlier_revisions() -> None:
     recreated = of_another_cluster(at(written(STABLE, a=5), 9), "another")
     for memory in (state_from(lease_data(BEFORE)), state_after(BEFORE)):
         memory.learn(recreated)
-        assert memory.highest == KnownRevision(A, 5, moment("12:00:09"))
-        assert memory.last[C] == KnownRevision(C, 1, moment("12:00:09"))
+        assert memory.highest == KnownRevision(A, 5, moment("12:00:09"), CLUSTER_ID)
+        assert memory.last[C] == KnownRevision(C, 1, moment("12:00:09"), CLUSTER_ID)
 
 
 def test_deleted_clusters_are_forgotten() -> None:

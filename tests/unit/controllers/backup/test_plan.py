@@ -15,6 +15,7 @@ from etcd_operator.api.backup import BackupPhase, BackupSpec, StoreSpec
 from etcd_operator.controllers.backup.plan import LOST, POD_ENDS_WITHIN, REPEATED_FOR, plan_backup
 from etcd_operator.observation import BackupJob, BackupObservation
 from etcd_operator.plan.model import Create, Delete
+from etcd_operator.record import Rollback
 from etcd_operator.resources.backup_job import spec_hash
 from etcd_operator.resources.ownership import CLUSTER_UID
 from tests.builders import (
@@ -64,6 +65,13 @@ SEEN = BackupObservation(
 def decide(observed: BackupObservation = SEEN, **changes: Any) -> BackupPlan:
     """Return the plan for `observed` with these `changes`."""
     return plan_backup(replace(observed, **changes), agent=START_CHECK)
+
+
+def test_no_backup_starts_or_prunes_while_the_data_is_rolled_back() -> None:
+    rolled_back = with_record(replace(STABLE, cluster=cluster()), rollback=Rollback(9, "orders-bbbbb", 5, NOW)).cluster
+    assert (decide(cluster=rolled_back).phase, decide(cluster=rolled_back).steps) == (BackupPhase.WAITING, ())
+    (step,) = decide(cluster=rolled_back, job=JOB).steps
+    assert isinstance(step, Delete)
 
 
 def test_a_job_takes_the_backup() -> None:

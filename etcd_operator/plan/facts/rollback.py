@@ -1,0 +1,105 @@
+"""Whether the cluster has come back with older data than it had (docs/adr/0016-rollbacks.md)."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import BlockReason
+from etcd_operator.api.times import timestamp
+from etcd_operator.etcd.quorum import quorum
+from etcd_operator.plan.model import Blocker
+from etcd_operator.record import Rollback
+from etcd_operator.resources.ownership import ACCEPT_ROLLBACK
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_operator.observation import Cluster
+    from etcd_operator.plan.state import ClusterState
+
+
+def with_rollback(state: ClusterState) -> ClusterState:
+    """Return the state whose record has what this observation shows about a rollback.
+
+    All rules see that, even while the cluster is paused or the status can't be saved. New writes soon hide it.
+    """
+    found = _rollback(state)
+    return state if found == state.record.rollback else state.with_record(replace(state.record, rollback=found))
+
+
+def behind(state: ClusterState) -> dict[str, int]:
+    """Return the members that are below the highest revision even after a linearizable read, with their revisions."""
+    views = state.observed.etcd.views.items()
+    return {name: view.behind_at for name, view in views if view.behind_at is not None}
+
+
+def _rollback(state: ClusterState) -> Rollback | None:
+    record, now = state.record, state.observed.at.replace(microsecond=0)
+    rollback = record.rolled_back
+    given = state.observed.cluster.meta.annotations.get(ACCEPT_ROLLBACK)
+    if rollback is not None and given == timestamp(rollback.since):
+        return replace(rollback, accepted_at=now)
+    rollback = rollback or _detected(state)
+    if rollback is None:
+        return record.rollback and replace(record.rollback, held=tuple(sorted(record.named & {*record.held})))
+    lacking = {*rollback.behind, *behind(state)} - {*rollback.held}
+    # Until a quorum is known to be behind, a member that doesn't respond may be one that the quorum needs.
+    others = {*record.all_members} - lacking if len(lacking) >= _quorum(state) else set()
+    return replace(rollback, behind=tuple(sorted(lacking)), held=tuple(sorted({*rollback.held, *others})))
+
+
+def _detected(state: ClusterState) -> Rollback | None:
+    """Return a new rollback. If a quorum has the revision, only a single member is damaged."""
+    highest, lacking, membership = state.observed.etcd.highest, behind(state), state.membership
+    if highest is None or not lacking or membership is None:
+        return None
+    if len(membership.serving - lacking.keys()) >= quorum(membership.size):
+        return None
+    now = state.observed.at.replace(microsecond=0)
+    return Rollback(highest.revision, highest.member, max(lacking.values()), now, held=state.record.held)
+
+
+def _quorum(state: ClusterState) -> int:
+    return quorum(len(state.record.voters) if state.membership is None else state.membership.size)
+
+
+def candidates(cluster: Cluster, rollback: Rollback) -> list[str]:
+    """Return the members that may have the lost writes."""
+    return [name for name in cluster.record.all_members if name not in rollback.behind]
+
+
+def what_happened(cluster: Cluster, rollback: Rollback) -> str:
+    """Return the rollback in a sentence for users."""
+    newer = ", ".join(candidates(cluster, rollback))
+    return (
+        f"{', '.join(rollback.behind)} came back at revision {rollback.found}, but the cluster had reached "
+        f"{rollback.expected}: acknowledged writes are missing. "
+        + (f"{newer} may still have them" if newer else "No member has them")
+    )
+
+
+def accept_command(cluster: Cluster, rollback: Rollback) -> str:
+    """Return the command that accepts the loss."""
+    annotation = f"{ACCEPT_ROLLBACK}={timestamp(rollback.since)}"
+    return f"kubectl -n {cluster.namespace} annotate --overwrite etcd {cluster.meta.name} {annotation}"
+
+
+def rollback_blockers(state: ClusterState) -> Iterator[Blocker]:
+    """Report a rollback of the cluster, or else of single members."""
+    cluster, highest = state.observed.cluster, state.observed.etcd.highest
+    if (rollback := state.record.rolled_back) is not None:
+        given = cluster.meta.annotations.get(ACCEPT_ROLLBACK)
+        other = "" if given is None else f" (the annotation has another value than {timestamp(rollback.since)})"
+        message = (
+            f"{what_happened(cluster, rollback)}. status.recovery has the ways out. To go on without these writes"
+            f"{other}: {accept_command(cluster, rollback)}"
+        )
+        yield Blocker("serve clients", BlockReason.DATA_ROLLED_BACK, message)
+    elif highest is not None and _detected(state) is None:
+        for name, revision in behind(state).items():
+            message = (
+                f"{name} returns revision {revision}, although a quorum has {highest.revision}: its data is damaged. "
+                "To replace it, delete its claim and then its Pod"
+            )
+            yield Blocker(f"let clients reach {name}", BlockReason.DATA_ROLLED_BACK, message)
