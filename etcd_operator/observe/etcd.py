@@ -53,11 +53,17 @@ async def read(etcd: EtcdClient, objects: Objects, highest: KnownRevision | None
         )
     )
     views = dict(zip(endpoints, answers, strict=True))
-    said = sorted(
-        (view.agreed for view in answers),
-        key=lambda agreed: (isinstance(agreed, Unknown), not isinstance(agreed, Unauthorized)),
+    # A member whose volume is from the time when it was alone has a quorum of its own.
+    best = min(
+        answers,
+        key=lambda view: (
+            isinstance(view.agreed, Unknown),
+            not isinstance(view.agreed, Unauthorized),
+            view.behind_at is not None,
+        ),
+        default=None,
     )
-    members = said[0] if said else Unknown("no member runs")
+    members = Unknown("no member runs") if best is None else best.agreed
     return Etcd(views=views, members=members, endpoints=endpoints, highest=highest)
 
 

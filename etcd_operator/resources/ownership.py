@@ -34,7 +34,10 @@ ACCEPT_ROLLBACK = f"{GROUP}/accept-rollback"
 """The annotation with which a user accepts a rollback. Its value is when that was detected, so it accepts no other."""
 
 HELD = f"{GROUP}/held"
-"""The scheduling gate and annotation of a Pod whose member must not start, because it may have the newest data."""
+"""The scheduling gate and annotation of a Pod whose member must not start, because it may have the newest data.
+
+Its claim gets the annotation when the member is replaced.
+"""
 
 SERVING = f"{GROUP}/serving"
 """Marks the Pods of voters that serve clients. The operator adds it to running Pods; no builder sets it.

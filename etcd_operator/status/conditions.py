@@ -156,6 +156,7 @@ def degraded_reason(observed: Observation, state: Health) -> tuple[Reason, str] 
     unhealthy = [
         name for name, _ in members(observed) if name not in joining and member_phase(observed, name)[0] != "Healthy"
     ]
+    unhealthy += [name for name, view in observed.etcd.views.items() if view.behind_at and name not in unhealthy]
     if unhealthy:
         return Reason.SOME_UNHEALTHY, f"not healthy: {', '.join(sorted(unhealthy))}"
     if raised := observed.etcd.alarms:

@@ -71,7 +71,7 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "defaultedSettings": _defaulted_settings(observed, record),
         "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(observed)] or None,
         "backup": backup_health(observed).to_json() or None,
-        "lastKnownRevision": of_all(memory, cluster.status) if lost else None,
+        "lastKnownRevision": of_all(memory, cluster.status) if lost or is_hibernated(observed, state) else None,
         "recovery": recovery(observed, plan, memory),
         "members": entries,
         "phase": str(phase),

@@ -83,10 +83,10 @@ def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
     if newer:
         ways.append(
             f"Restore from the volume of {' or '.join(newer)} (status.recovery.fromVolumes): writes that were made "
-            "after the rollback are lost. The EtcdRestore reports the revision that it finds."
+            "after the rollback are lost. If it is no newer, the operator takes the best of the others."
         )
-        claim = f"\n    claimName: {newer[0]}" if len(newer) == 1 else ""
-        fields["fromVolumes"] = _from_volumes(observed, cluster_id, claim)
+        comment = f"  # {' or '.join(newer)}, if it is newer"
+        fields["fromVolumes"] = _from_volumes(observed, cluster_id, comment)
     way, from_backup = _backup_way(observed, cluster_id)
     ways += [way, f"Go on from revision {rollback.found}: {accept_command(cluster, rollback)}"]
     lines = [f"{what_happened(cluster, rollback)}.", f"Revision {rollback.expected} was seen on {rollback.member}."]
@@ -156,8 +156,8 @@ def _is_current(observed: Observation, backup: Backup) -> bool:
     return accepted is not None and backup.saved_at is not None and backup.saved_at >= accepted
 
 
-def _from_volumes(observed: Observation, cluster_id: str, claim: str = "") -> str:
-    return _manifest(observed, cluster_id, "volumes", f'volumes:\n    clusterID: "{cluster_id}"{claim}')
+def _from_volumes(observed: Observation, cluster_id: str, comment: str = "") -> str:
+    return _manifest(observed, cluster_id, "volumes", f'volumes:\n    clusterID: "{cluster_id}"{comment}')
 
 
 def _from_backup(observed: Observation, cluster_id: str, backup: Backup) -> str:

@@ -18,17 +18,19 @@ ALL = (
     *mutations(
         "plan/facts/rollback.py",
         ("only the right annotation accepts a rollback", "== timestamp(rollback.since)", "is not None"),
+        ("new writes withdraw no rollback", " and {*rollback.behind} <= behind(state).keys()", ""),
+        ("an old member list makes no quorum in a rollback", "max(len(state.record.voters), 0 if", "max(0, 0 if"),
         ("a rollback stays when the revision catches up", "rollback or _detected(state)", "_detected(state)"),
         ("a rollback holds no member that the quorum needs", " if len(lacking) >= _quorum(state) else set()", ""),
         (
             "one damaged member is no rollback",
-            "len(membership.serving - lacking.keys()) >= quorum(membership.size)",
-            "False",
+            " or _is_confirmed(state):",
+            ":",
         ),
     ),
     *mutations(
         "plan/rollback.py",
-        ("a rollback stops traffic", "(record.rolled_back or name in record.held)", "False"),
+        ("a rollback stops traffic", "(record.rolled_back or name in (*record.held, *lacking))", "False"),
         ("a rollback stops the newer member", "name in record.held and may_run", "False and may_run"),
         ("a rollback stops a member whose gate is gone", " or pod.node is not None", ""),
         ("a rollback keeps the Pod that keeps a claim", " and not claim_terminating(state, name)", ""),
@@ -57,11 +59,16 @@ ALL = (
     ),
     *mutations(
         "plan/facts/in_place.py",
+        ("the history before an accepted rollback is no source", "        if name not in given_up\n", ""),
         ("a rollback can be restored from its volumes", " and not state.record.rolled_back", ""),
     ),
     *mutations(
         "plan/in_place/volumes.py",
-        ("after a rollback the newer volume beats a later term", "return is_newer, log.term", "return log.term"),
+        (
+            "after a rollback the newer volume beats a later term",
+            "return log.revision * is_newer, log.term",
+            "return log.term",
+        ),
         ("after a rollback a majority of the volumes isn't enough", " and rollback is None and len(", " and len("),
     ),
     *mutations(

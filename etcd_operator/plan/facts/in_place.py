@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, HELD, is_replaced
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import VolumeSource
@@ -52,9 +52,12 @@ def source_claims(state: ClusterState, source: VolumeSource) -> dict[str, Claim]
     members = record.all_members if record.cluster_id == source.cluster_id else ()
     if source.claim_name is not None:
         return {name: claim for name, claim in claims.items() if name == source.claim_name}
+    # After an accepted rollback, these have another history, whose term may be higher.
+    given_up = {name for name, claim in claims.items() if name in record.superseded or HELD in claim.meta.annotations}
     return {
         name: claim
         for name, claim in claims.items()
+        if name not in given_up
         if claim.bound and (name in members or claim.meta.labels.get(CLUSTER_ID) == hex_id(source.cluster_id))
     }
 

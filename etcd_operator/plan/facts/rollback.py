@@ -40,6 +40,8 @@ def _rollback(state: ClusterState) -> Rollback | None:
     given = state.observed.cluster.meta.annotations.get(ACCEPT_ROLLBACK)
     if rollback is not None and given == timestamp(rollback.since):
         return replace(rollback, accepted_at=now)
+    if rollback is not None and _was_a_minority(state, rollback):
+        return None
     rollback = rollback or _detected(state)
     if rollback is None:
         return record.rollback and replace(record.rollback, held=tuple(sorted(record.named & {*record.held})))
@@ -51,17 +53,30 @@ def _rollback(state: ClusterState) -> Rollback | None:
 
 def _detected(state: ClusterState) -> Rollback | None:
     """Return a new rollback. If a quorum has the revision, only a single member is damaged."""
-    highest, lacking, membership = state.observed.etcd.highest, behind(state), state.membership
-    if highest is None or not lacking or membership is None:
-        return None
-    if len(membership.serving - lacking.keys()) >= quorum(membership.size):
+    highest, lacking = state.observed.etcd.highest, behind(state)
+    if highest is None or not lacking or state.membership is None or _is_confirmed(state):
         return None
     now = state.observed.at.replace(microsecond=0)
     return Rollback(highest.revision, highest.member, max(lacking.values()), now, held=state.record.held)
 
 
+def _is_confirmed(state: ClusterState) -> bool:
+    """Return whether a quorum of the recorded voters has the highest revision."""
+    views = (state.observed.etcd.views.get(name) for name in state.record.voters)
+    return sum(view is not None and view.healthy and view.behind_at is None for view in views) >= _quorum(state)
+
+
+def _was_a_minority(state: ClusterState, rollback: Rollback) -> bool:
+    """Return whether the other members have all writes, and just didn't respond in time.
+
+    That proves nothing once the members that were behind have caught up: new writes may have done that for all.
+    """
+    return not rollback.held and {*rollback.behind} <= behind(state).keys() and _is_confirmed(state)
+
+
 def _quorum(state: ClusterState) -> int:
-    return quorum(len(state.record.voters) if state.membership is None else state.membership.size)
+    """Return the quorum. A member list from an earlier time may be shorter than the record."""
+    return quorum(max(len(state.record.voters), 0 if state.membership is None else state.membership.size))
 
 
 def candidates(cluster: Cluster, rollback: Rollback) -> list[str]:
@@ -91,9 +106,10 @@ def rollback_blockers(state: ClusterState) -> Iterator[Blocker]:
     if (rollback := state.record.rolled_back) is not None:
         given = cluster.meta.annotations.get(ACCEPT_ROLLBACK)
         other = "" if given is None else f" (the annotation has another value than {timestamp(rollback.since)})"
+        paused = " Clients can still connect, because spec.paused is true." * cluster.spec.paused
         message = (
-            f"{what_happened(cluster, rollback)}. status.recovery has the ways out. To go on without these writes"
-            f"{other}: {accept_command(cluster, rollback)}"
+            f"{what_happened(cluster, rollback)}.{paused} status.recovery has the ways out. To go on without these "
+            f"writes{other}: {accept_command(cluster, rollback)}"
         )
         yield Blocker("serve clients", BlockReason.DATA_ROLLED_BACK, message)
     elif highest is not None and _detected(state) is None:

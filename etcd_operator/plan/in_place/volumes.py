@@ -79,9 +79,9 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
     return save(Action.INSPECT_VOLUMES, words, first_record(new, restore))
 
 
-def _rank(name: str, log: VolumeLog, rollback: Rollback | None) -> tuple[bool, int, int, str]:
-    is_newer = rollback is not None and name not in rollback.behind and log.revision >= rollback.found
-    return is_newer, log.term, log.index, name
+def _rank(name: str, log: VolumeLog, rollback: Rollback | None) -> tuple[int, int, int, str]:
+    is_newer = rollback is not None and name not in rollback.behind and log.revision > rollback.found
+    return log.revision * is_newer, log.term, log.index, name
 
 
 def _no_claim(source: VolumeSource) -> str:

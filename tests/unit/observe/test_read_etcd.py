@@ -266,3 +266,9 @@ async def test_a_member_without_a_quorum_is_not_behind():
     etcd = FakeEtcd(statuses={A.name: a_status(A, leader=A)})
     found = await read(etcd, an_observation(Stage.STABLE), KnownRevision(A.name, 100, NOW))
     assert found.views[A.name].behind_at is None
+
+
+async def test_the_list_of_a_member_that_is_behind_comes_last():
+    statuses = {A.name: a_status(A, leader=A), B.name: a_status(B, leader=B, revision=100)}
+    etcd = FakeEtcd(statuses=statuses, lists={A.name: a_member_list(A), B.name: AGREED})
+    assert (await read(etcd, an_observation(Stage.STABLE), KnownRevision(A.name, 100, NOW))).members == AGREED

@@ -110,6 +110,28 @@ def test_a_single_member_that_is_behind_gets_no_traffic_and_the_others_keep_thei
     assert decision.blocked[0].action == f"let clients reach {A}"
 
 
+def test_a_single_member_that_is_behind_loses_its_traffic():
+    assert steps_of(decide(behind(STABLE, A))) == {f"patch Pod {A}"}
+    assert conditions_of(behind(STABLE, A))["Degraded"] == ("True", "MembersUnhealthy")
+
+
+def test_a_member_from_the_time_when_it_was_alone_stops_no_other():
+    decision = decide(behind(listing(not_responding(STABLE, B, C), a_member(A)), A))
+    assert deletions(decision) == set()
+
+
+@pytest.mark.parametrize(("still_behind", "stays"), [((A,), False), ((), True)])
+def test_a_rollback_is_withdrawn_if_a_quorum_has_what_one_member_still_lacks(still_behind, stays):
+    suspected = with_record(STABLE, rollback=replace(ROLLBACK, behind=(A,), held=()))
+    assert bool(decide(behind(suspected, *still_behind)).record.rolled_back) is stays
+
+
+def test_the_claim_of_a_replaced_member_is_marked_before_the_record_forgets_it():
+    removed = listing(without(contained(ACCEPTED), Kind.POD, C), a_member(A), a_member(B))
+    decision = decide(with_record(removed, voters=(A, B), pending_cleanup=(PendingCleanup(C, retain_volume=True),)))
+    assert [step.patch for step in decision.steps] == [{"metadata": {"annotations": {HELD: TRUE}}}]
+
+
 def test_a_paused_cluster_reports_the_rollback_and_changes_nothing():
     paused = with_spec(behind(STABLE, A, B), paused=True)
     assert decide(paused).steps == ()
@@ -127,7 +149,8 @@ def test_the_status_names_the_member_with_the_newer_data_and_has_its_restore():
     recovery = status_of(contained())["recovery"]
     assert f"{C} may still have them" in recovery["plan"]
     assert f"{ACCEPT_ROLLBACK}={timestamp(SINCE)}" in recovery["plan"]
-    assert yaml.safe_load(recovery["fromVolumes"])["spec"]["volumes"]["claimName"] == C
+    assert yaml.safe_load(recovery["fromVolumes"])["spec"]["volumes"] == {"clusterID": f"{CLUSTER_ID:x}"}
+    assert C in recovery["fromVolumes"]
 
 
 def test_there_is_no_restore_from_volumes_if_all_are_old():

@@ -11,7 +11,7 @@ from etcd_operator.plan.model import CreateCA
 from etcd_operator.record import Rollback
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CLUSTER_ID as ID_LABEL
-from etcd_operator.resources.ownership import CLUSTER_UID
+from etcd_operator.resources.ownership import CLUSTER_UID, HELD
 from tests.builders import (
     IDENTITY,
     NOW,
@@ -108,6 +108,20 @@ def test_the_best_log_of_a_majority_or_of_all_that_are_left_is_the_source(report
 def test_after_a_rollback_the_source_is_a_volume_that_was_not_behind(found, reports, source):
     rolled_back = with_record(FENCED, rollback=Rollback(900, C, found, NOW, behind=(A, B), held=(C,)))
     assert source_of(inspected(rolled_back, reports=reports)) == source
+
+
+def test_after_a_rollback_a_volume_that_was_not_compared_wins_by_its_revision():
+    rolled_back = with_record(FENCED, rollback=Rollback(900, C, 500, NOW, behind=(A,)))
+    newest = RestoreReports(log=replace(log(2, 90).log, revision=900))
+    assert source_of(inspected(rolled_back, reports={A: log(3, 80), B: log(3, 80), C: newest})) == (C, False)
+
+
+def test_the_history_that_a_user_has_given_up_is_no_source():
+    accepted = with_record(FENCED, rollback=Rollback(900, C, 500, NOW, (A, B), held=(C,), accepted_at=NOW))
+    claim = FENCED.claims[C]
+    marked = having(FENCED, replace(claim, meta=replace(claim.meta, annotations={HELD: "true"})))
+    for observed in (accepted, marked):
+        assert steps_of(decide(inspected(observed))) == {f"create Pod {A}", f"create Pod {B}"}
 
 
 def test_after_a_rollback_a_quorum_does_not_make_the_restore_needless():
