@@ -395,7 +395,25 @@ spec:
                     !quantity(string(self.storage.size)).isLessThan(quantity('32Mi'))
                   fieldPath: .storage.size
                   message: >-
-                    etcd.quota auto is half of the volume and at least 16Mi: use 32Mi or more
+                    this is less than etcd needs for its log and the smallest database: use 1Gi or more
+                # Only for new clusters. Existing ones stay editable, and get the warning VolumeTooSmall.
+                - rule: >-
+                    oldSelf.hasValue() || !isQuantity(string(self.storage.size)) || string(self.etcd.quota) != 'auto' ||
+                    quantity(string(self.storage.size)).isLessThan(quantity('32Mi')) ||
+                    !quantity(string(self.storage.size)).isLessThan(quantity('1Gi'))
+                  optionalOldSelf: true
+                  fieldPath: .storage.size
+                  message: >-
+                    etcd's log alone takes up to 512Mi, and a member crashes when its volume is full: use 1Gi or more
+                - rule: >-
+                    oldSelf.hasValue() || !isQuantity(string(self.storage.size)) || !isQuantity(string(self.etcd.quota)) ||
+                    !quantity(string(self.storage.size)).isGreaterThan(quantity(string(self.etcd.quota))) ||
+                    !quantity(string(self.storage.size)).sub(quantity(string(self.etcd.quota))).isLessThan(quantity('768Mi'))
+                  optionalOldSelf: true
+                  fieldPath: .storage.size
+                  message: >-
+                    etcd's log needs at least 768Mi beside the quota, and a member crashes when its volume is full: use
+                    twice etcd.quota plus 512Mi and at least 1Gi, or etcd.quota: auto
                 - rule: >-
                     !has(self.resources.limits) || !has(self.resources.limits.memory) ||
                     !isQuantity(string(self.resources.limits.memory)) || !isQuantity(string(self.resources.requests.memory)) ||
@@ -621,8 +639,8 @@ spec:
                   properties:
                     size:
                       description: |-
-                        The size of the volume. It can be increased. Twice the quota leaves space for logs and
-                        snapshots.
+                        The size of the volume, at least 1Gi with the automatic quota. It can be increased. Twice the
+                        quota plus 512Mi leaves space for logs and snapshots.
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                       default: 8Gi
@@ -893,8 +911,9 @@ spec:
                   properties:
                     quota:
                       description: |-
-                        The database size at which etcd stops accepting writes. With auto, it is half of the volume, but
-                        no more than 8Gi or half of the memory limit. status.defaultedSettings has the result.
+                        The database size at which etcd stops accepting writes. With auto, it is half of the volume
+                        after a reserve for the log, but no more than 8Gi or half of the memory limit.
+                        status.defaultedSettings has the result.
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                       default: auto
@@ -922,7 +941,7 @@ spec:
                     snapshotCount:
                       description: |-
                         The number of transactions after which etcd writes a snapshot to disk. The default depends on
-                        the version and is in status.defaultedSettings.
+                        the volume and is in status.defaultedSettings.
                       type: integer
                       format: int64
                       minimum: 100
@@ -1219,6 +1238,25 @@ spec:
                 clientSecret: {type: string, description: The Secret with what an application needs to connect.}
                 whenDeleted: {type: string, description: What happens to the volumes if the EtcdCluster is deleted.}
                 largestVolume: {type: string, description: The size of the largest volume of a member.}
+                sizing:
+                  description: What the automatic quota and the Pods of backups depend on. Don't edit it.
+                  type: object
+                  properties:
+                    logReserveBytes:
+                      description: The part of each volume that the quota leaves to the log. 0 for clusters of 0.1.0.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    memoryLimitBytes:
+                      description: The memory limit that Kubernetes gave the first Pods although the spec had none.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    databaseBytes:
+                      description: The size of the largest database, rounded up so far that it rarely changes.
+                      type: integer
+                      format: int64
+                      minimum: 0
                 defaultedSettings:
                   description: Settings that aren't set in the spec, with the default that the operator chose and the reason.
                   type: array

@@ -233,6 +233,12 @@ class MembershipRecord:
         return () if self.restore is None or self.accepts_clients else self.restore.copies
 
     @property
+    def restored_bytes(self) -> int:
+        """The size of the data that is being restored, also by an EtcdRestore; 0 if none is."""
+        own = 0 if self.restore is None or self.accepts_clients else self.restore.size
+        return own if self.in_place is None else max(own, self.in_place.other.restored_bytes)
+
+    @property
     def restoring(self) -> bool:
         """Whether the first member is being restored, so that no etcd may start yet."""
         return self.restore is not None and self.restore.phase is RestorePhase.RESTORING

@@ -75,7 +75,7 @@ def test_members_are_replaced_if_their_volumes_cannot_be_expanded(orders: EtcdCl
         (2 * GIBIBYTE, 2 * GIBIBYTE)
     }
     assert orders.status()["largestVolume"] == "2Gi"
-    assert _quotas(orders) == {GIBIBYTE}
+    assert _quotas(orders) == {GIBIBYTE // 4 * 3}
 
 
 def test_members_are_replaced_if_the_storage_class_changes(orders: EtcdCluster, another_class: str) -> None:
@@ -115,7 +115,7 @@ def test_volumes_are_expanded_one_at_a_time_and_no_member_is_replaced(kube: Kube
         small = {"size": "1Gi", "storageClassName": expandable, "whenDeleted": "Delete"}
         growing.apply(storage=small).becomes_healthy()
         ids, before = growing.identities(), _state(growing)
-        assert _quotas(growing) == {GIBIBYTE // 2}
+        assert _quotas(growing) == {GIBIBYTE // 4}
         with writing(growing):
             growing.change(storage={"size": "2Gi"})
             first = eventually(lambda: _claim_to_expand(growing))
@@ -127,7 +127,7 @@ def test_volumes_are_expanded_one_at_a_time_and_no_member_is_replaced(kube: Kube
             assert f"expand {first}" in message
             assert "the disk array is full" in message
             with Resizer(kube, namespace) as resizer:
-                eventually(lambda: _all_have_restarted(growing, before["pods"], GIBIBYTE))
+                eventually(lambda: _all_have_restarted(growing, before["pods"], GIBIBYTE // 4 * 3))
                 growing.becomes_healthy()
     assert resizer.expanded[0] == first
     assert sorted(resizer.expanded) == sorted(ids)
@@ -136,7 +136,7 @@ def test_volumes_are_expanded_one_at_a_time_and_no_member_is_replaced(kube: Kube
     assert growing.status()["largestVolume"] == "2Gi"
     assert [
         choice["value"] for choice in growing.status()["defaultedSettings"] if choice["setting"] == "etcd.quota"
-    ] == ["1Gi"]
+    ] == ["768Mi"]
     has_exactly(growing, 3)
     all_members_have_the_same_data(growing)
 

@@ -5,11 +5,12 @@ The CRD (crds/etcdcluster.yaml) validates and sets all defaults, so this module 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Self
 
 from etcd_operator.api.backup import BackupSettings
+from etcd_operator.api.sizing import Sizing
 from etcd_operator.api.times import duration
 
 if TYPE_CHECKING:
@@ -199,7 +200,7 @@ class Bootstrap:
 
 @dataclass(frozen=True, slots=True)
 class ClusterSpec:
-    """The spec of an EtcdCluster."""
+    """The spec of an EtcdCluster. `sizing` comes from its status."""
 
     replicas: int
     version: str
@@ -214,6 +215,7 @@ class ClusterSpec:
     paused: bool
     backup: BackupSettings | None = None
     bootstrap: Bootstrap = Bootstrap()
+    sizing: Sizing = field(default_factory=Sizing)
 
     @classmethod
     def parse(cls, spec: Json) -> Self:

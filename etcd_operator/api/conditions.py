@@ -156,6 +156,8 @@ class WarningReason(Word):
     """The reasons of `status.warnings`: problems that may cause trouble later."""
 
     MEMORY_LIMIT_TOO_LOW = "MemoryLimitTooLow", "A full database doesn't fit into the memory limit."
+    VOLUME_TOO_SMALL = "VolumeTooSmall", "A volume may be full before the quota stops writes."
+    QUOTA_ALMOST_FULL = "QuotaAlmostFull", "The database has reached 80% of its quota."
     UNEVEN_SPREAD = "UnevenSpread", "The loss of one node or zone would cost the quorum."
     RESTORE_IGNORED = "RestoreIgnored", "`bootstrap.restore` was set or changed after the cluster had started."
     UNUSED_VOLUMES = "UnusedVolumes", "A restore has left volumes, which the operator never deletes."

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from datetime import datetime
+
+    from etcd_operator.api.cluster import Json
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +70,7 @@ class Pod:
     hasn't started its backoff yet. `restarts` counts restarts of etcd. `image` is etcd's image. `edited` is whether
     someone has changed the Pod's spec, which Kubernetes reports since 1.33. `pending_since` is since when it is
     unschedulable, and `traffic_stopped_at` when the Service stopped sending it clients, because the member is about to
-    stop.
+    stop. `admitted` is the Pod's spec with what LimitRanges and webhooks have changed (resources/admitted.py).
     """
 
     meta: Meta
@@ -94,6 +96,7 @@ class Pod:
     edited: bool = False
     pending_since: datetime | None = None
     traffic_stopped_at: datetime | None = None
+    admitted: Json = field(default_factory=dict, compare=False, repr=False)
 
     @property
     def receives_traffic(self) -> bool:

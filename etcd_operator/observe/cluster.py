@@ -9,6 +9,7 @@ from etcd_operator.observation import Observation
 from etcd_operator.observe import etcd as etcd_reader
 from etcd_operator.observe import kubernetes
 from etcd_operator.observe.restore import download_progress
+from etcd_operator.observe.sizing import with_sizing
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
@@ -42,7 +43,7 @@ async def observe(  # noqa: PLR0913 - one argument for each source
     different one. What etcd didn't answer is `Unknown`.
     """
     objects = await kubernetes.read(kube, nodes, namespace, name, now=now, unsaved_nodes=unsaved_nodes, backups=backups)
-    return Observation(
+    observed = Observation(
         cluster=objects.cluster,
         pods=objects.pods,
         claims=objects.claims,
@@ -68,3 +69,4 @@ async def observe(  # noqa: PLR0913 - one argument for each source
         source_backup=objects.source_backup,
         running_backups=objects.running_backups,
     )
+    return with_sizing(observed)

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import base64
 import re
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.cluster import ClusterSpec, Json
+from etcd_operator.api.sizing import Sizing
 from etcd_operator.api.times import duration
 from etcd_operator.format1 import read as format1
 from etcd_operator.observation import Backup, Budget, Cause, Claim, Cluster, Meta, Node, Pod, Problem, Secret, Service
@@ -64,12 +66,13 @@ def cluster(body: Json) -> Cluster:
     """Return the EtcdCluster. Raises KeyError or ValueError if it doesn't match the CRD that this operator knows."""
     status = body.get("status", {})
     record = read_record(format1.record(status))
+    spec = ClusterSpec.parse(format1.spec(body["spec"]))
     nodes = {member["name"]: member["node"] for member in status.get("members", ()) if "node" in member}
     return Cluster(
         meta=meta(body),
         namespace=body["metadata"]["namespace"],
         generation=body["metadata"]["generation"],
-        spec=ClusterSpec.parse(format1.spec(body["spec"])),
+        spec=replace(spec, sizing=Sizing.parse(status.get("sizing", {}))),
         record=record,
         status=status,
         last_nodes=dict(record.abandoned) | nodes,
@@ -232,6 +235,7 @@ def pod(body: Json) -> Pod:
         restarts=etcd.get("restartCount", 0),
         image=_container(body["spec"].get("containers", ()), ETCD_CONTAINER).get("image", ""),
         edited=body["metadata"].get("generation", 1) > 1,
+        admitted=body["spec"],
         traffic_stopped_at=_traffic_stopped_at(identity),
         pending_since=_moment(scheduled.get("lastTransitionTime")) if scheduled.get("status") == "False" else None,
     )

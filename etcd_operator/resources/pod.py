@@ -23,7 +23,7 @@ from etcd_operator.resources.secret import (
 )
 from etcd_operator.resources.settings import APPLIED_SETTINGS, applied_settings
 from etcd_operator.resources.start import FirstStart, InitialClusterState, Restart
-from etcd_operator.resources.tuning import tuning
+from etcd_operator.resources.tuning import heap_limit, tuning
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -277,7 +277,7 @@ def _etcd(identity: Identity, spec: ClusterSpec, member: str, start: FirstStart 
         **_container(spec, ETCD_CONTAINER, image(spec), spec.image.pull_policy),
         "command": [start_command(member)],
         "args": list(arguments(identity, spec, member, start=start)),
-        "env": [*_initial_cluster(member, start), _SHORT_PANICS],
+        "env": [*_initial_cluster(member, start), _SHORT_PANICS, *_heap_limit(spec)],
         "ports": [
             {"name": "client", "containerPort": CLIENT_PORT, "protocol": "TCP"},
             {"name": "peer", "containerPort": PEER_PORT, "protocol": "TCP"},
@@ -293,6 +293,11 @@ def _etcd(identity: Identity, spec: ClusterSpec, member: str, start: FirstStart 
             "/readyz", every=2, timeout=1 + ceil(2 * tuning(spec).election_timeout_ms / 1000), failures=3
         ),
     }
+
+
+def _heap_limit(spec: ClusterSpec) -> list[Json]:
+    limit = heap_limit(spec)
+    return [] if limit is None else [{"name": "GOMEMLIMIT", "value": str(limit)}]
 
 
 def _initial_cluster(member: str, start: FirstStart | Restart) -> list[Json]:

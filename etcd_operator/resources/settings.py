@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api import GROUP
 from etcd_operator.api.cluster import TLS, ClientTLS, EtcdSettings, Image, PeerTLS, PodSettings
-from etcd_operator.resources.tuning import AUTO, LARGEST_QUOTA, too_small_for_quota, volume
+from etcd_operator.resources.tuning import AUTO, LARGEST_QUOTA, imposed_limit, too_small_for_quota, volume
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
@@ -87,6 +87,8 @@ def _settings(spec: ClusterSpec) -> Json:
     settings: Json = json.loads(json.dumps(known, default=asdict))
     if spec.etcd.quota == AUTO:
         settings["etcd.quota"] = f"{AUTO} on {min(volume(spec), 2 * LARGEST_QUOTA)}"
+        if limit := imposed_limit(spec):
+            settings["etcd.quota"] += f" within {limit}"
     elif too_small_for_quota(spec):
         settings["etcd.quota"] = f"{spec.etcd.quota} on {volume(spec)}"
     return settings

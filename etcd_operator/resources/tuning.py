@@ -25,6 +25,18 @@ LARGEST_QUOTA = 8 * 2**30
 
 SMALLEST_QUOTA = 16 * _MEBIBYTE
 
+LOG_RESERVE = 512 * _MEBIBYTE
+"""For the six files of 64 MB that etcd's write-ahead log has at least, and for the file system."""
+
+_AMPLE_ROOM = 2 * 2**30
+"""Room beside the database about which the status doesn't warn, whatever the quota is."""
+
+_LARGEST_REQUEST = 3 * _MEBIBYTE // 2
+"""etcd's default for `--max-request-bytes`."""
+
+_FEWEST_TRANSACTIONS = 100
+"""The lowest snapshot count."""
+
 _SNAPSHOT_COUNT = {
     5: (10_000, "as in etcd 3.6; 3.5 itself would keep 100000 transactions in memory"),
     6: (10_000, "etcd's own"),
@@ -117,29 +129,74 @@ def memory_warning(spec: ClusterSpec) -> str | None:
     )
 
 
+def volume_warning(spec: ClusterSpec) -> str | None:
+    """Return a warning if the volume may be full before the quota stops writes, or None."""
+    holds, quota = volume(spec), tuning(spec).quota
+    if holds - quota >= min(quota + LOG_RESERVE, _AMPLE_ROOM):
+        return None
+    fitting = (holds - LOG_RESERVE) // 2 // _MEBIBYTE * _MEBIBYTE
+    needed = max(2 * _AMPLE_ROOM if spec.etcd.quota == AUTO else 0, 2 * quota + LOG_RESERVE)
+    smaller = f", or etcd.quota to {quantity(fitting)}" if fitting >= SMALLEST_QUOTA else ""
+    return (
+        f"a volume of {quantity(holds)} may be full before the quota of {quantity(quota)} stops writes, because etcd's "
+        f"log needs as much as the database and {quantity(LOG_RESERVE)} more: "
+        f"set storage.size to {quantity(needed)}{smaller}"
+    )
+
+
+def heap_limit(spec: ClusterSpec) -> int | None:
+    """Return the bytes at which Go collects garbage early; None if it needn't.
+
+    etcd keeps its newest writes in memory. Go would let them grow to twice their size, which is the whole limit.
+    """
+    limit = _memory_limit(spec)
+    return limit // 4 * 3 if limit is not None and spec.sizing.log_reserve else None
+
+
 def _quota(spec: ClusterSpec) -> tuple[int, str]:
     holds = volume(spec)
     if too_small_for_quota(spec):
         return holds // 8 * 7, f"{spec.etcd.quota} is requested, but the volume has only {quantity(holds)}"
     if spec.etcd.quota != AUTO:
         return whole_number(spec.etcd.quota), "as written"
+    # Applied settings don't tell larger volumes apart, so these must all have the same quota.
+    reserve = spec.sizing.log_reserve if holds < 2 * LARGEST_QUOTA else 0
+    half = f"half of the volume of {quantity(holds)}" + (f" after {quantity(reserve)} for the log" if reserve else "")
     bounds = [
-        (holds // 2, f"half of the volume of {quantity(holds)}: logs, snapshots and defragmentation need the rest"),
+        ((holds - reserve) // 2, f"{half}: logs, snapshots and defragmentation need the rest"),
         (LARGEST_QUOTA, f"the largest that etcd's guide suggests, on a volume of {quantity(holds)}"),
     ]
     limit = _memory_limit(spec)
     if limit is not None:
-        bounds.append((limit // 2, f"half of the memory limit of {quantity(limit)}"))
+        origin = " that Kubernetes gave the first Pods: set resources.limits.memory" if imposed_limit(spec) else ""
+        bounds.append((limit // 2, f"half of the memory limit of {quantity(limit)}{origin}"))
     size, reason = min(bounds)
     if size < SMALLEST_QUOTA:
         return SMALLEST_QUOTA, f"the smallest that makes sense: {reason}"
     return size // _MEBIBYTE * _MEBIBYTE, reason
 
 
-def _memory_limit(spec: ClusterSpec) -> int | None:
+def requested_limit(spec: ClusterSpec) -> int | None:
+    """Return `resources.limits.memory` in bytes, or None."""
     limit = spec.resources.get("limits", {}).get("memory")
     return None if limit is None else whole_number(str(limit))
 
 
+def imposed_limit(spec: ClusterSpec) -> int | None:
+    """Return the memory limit of the first Pods if the quota depends on it: the spec has neither limit nor quota."""
+    return spec.sizing.memory_limit if spec.etcd.quota == AUTO and requested_limit(spec) is None else None
+
+
+def _memory_limit(spec: ClusterSpec) -> int | None:
+    return requested_limit(spec) or imposed_limit(spec)
+
+
 def _snapshot_count(spec: ClusterSpec) -> tuple[int, str]:
-    return _SNAPSHOT_COUNT[parse_version(spec.version).minor]
+    """Return the count and its reason. etcd keeps its whole log since the last snapshot, whatever the quota is."""
+    usual = _SNAPSHOT_COUNT[parse_version(spec.version).minor]
+    if not spec.sizing.log_reserve:
+        return usual
+    written = spec.etcd.extra_args.get("max-request-bytes", "")
+    largest = (int(written) if written.isdecimal() else 0) or _LARGEST_REQUEST
+    count = max((volume(spec) - _quota(spec)[0] - spec.sizing.log_reserve) // largest, _FEWEST_TRANSACTIONS)
+    return min(usual, (count, f"the log of so many requests of {quantity(largest)} fits beside a full database"))

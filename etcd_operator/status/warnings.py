@@ -11,7 +11,7 @@ from etcd_operator.api.conditions import WarningReason
 from etcd_operator.etcd.quorum import single_point_of_failure, survives_loss
 from etcd_operator.observation import Unknown, places_of
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_FOR, is_replaced
-from etcd_operator.resources.tuning import memory_warning
+from etcd_operator.status.capacity import almost_full, low_memory, small_volume
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -31,7 +31,9 @@ class StatusWarning:
 def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
     """Return everything that a user should change although the cluster runs."""
     found = {
-        WarningReason.MEMORY_LIMIT_TOO_LOW: memory_warning(observed.cluster.spec),
+        WarningReason.MEMORY_LIMIT_TOO_LOW: low_memory(observed),
+        WarningReason.VOLUME_TOO_SMALL: small_volume(observed),
+        WarningReason.QUOTA_ALMOST_FULL: almost_full(observed),
         WarningReason.UNEVEN_SPREAD: _spread_warning(observed),
         WarningReason.RESTORE_IGNORED: _ignored_restore(observed),
         WarningReason.CLIENT_USER_MISSING: _missing_user(observed),

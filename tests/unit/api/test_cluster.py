@@ -86,7 +86,10 @@ def test_an_unknown_value_is_an_error() -> None:
 
 def test_the_parsed_spec_has_a_field_for_each_key() -> None:
     written = spec_json(backup=backup_settings(), bootstrap={"restore": restore_settings()})
-    assert {field.name.replace("_", "") for field in fields(ClusterSpec)} == {name.lower() for name in written}
+    derived = {"sizing"}
+    assert {field.name.replace("_", "") for field in fields(ClusterSpec)} - derived == {
+        name.lower() for name in written
+    }
     settings = backup_settings(retention={}, storageClassName="fast")
     assert {field.name.replace("_", "") for field in fields(BackupSettings)} == {name.lower() for name in settings}
 

@@ -9,14 +9,17 @@ from etcd_operator.api.cluster import WhenDeleted, WhenScaled
 from etcd_operator.format1.read import DISMISSED, MADE_FROM
 from etcd_operator.observe import kubernetes, parse
 from etcd_operator.observe.nodes import Nodes
+from etcd_operator.observe.sizing import with_sizing
 from etcd_operator.record import RemovalCause
+from etcd_operator.resources import admitted
 from etcd_operator.resources.claim import member_claim
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.ownership import INSTANCE
 from etcd_operator.resources.settings import APPLIED_SETTINGS, applied_settings, changed_since
+from etcd_operator.resources.tuning import tuning
 from etcd_operator.startcheck import check
-from tests.builders import MEMBERS, NOW, a_spec, cluster_json
+from tests.builders import MEMBERS, NOW, Stage, a_spec, an_observation, cluster_json
 from tests.releases.release import FORMAT_1, RELEASES
 from tests.unit.fakes import FakeKube
 
@@ -59,6 +62,16 @@ def test_the_membership_names_each_member_and_no_pod_is_outdated(release, which)
         assert json.loads(annotation).keys() <= json.loads(applied_settings(cluster.spec)).keys()
         slower = replace(cluster.spec, etcd=replace(cluster.spec.etcd, election_timeout_ms=3000))
         assert changed_since(annotation, slower) == ("etcd.electionTimeoutMs",)
+
+
+@each_release
+@pytest.mark.parametrize("which", ["stable", "growing", "shrinking"])
+def test_the_next_pods_get_the_quota_of_the_recorded_ones(release, which):
+    objects = recorded(release, which)
+    pods = {pod.member: pod for pod in map(parse.pod, objects["Pod"])}
+    observed = replace(an_observation(Stage.STARTED), cluster=parse.cluster(objects["EtcdCluster"]), pods=pods)
+    chosen = tuning(with_sizing(observed).cluster.spec)
+    assert {admitted.quota(pod.admitted) for pod in pods.values()} == {chosen.quota}
 
 
 @each_release

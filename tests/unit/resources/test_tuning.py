@@ -7,8 +7,18 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_operator.api.sizing import Sizing
 from etcd_operator.etcd.versions import NEWEST
-from etcd_operator.resources.tuning import LARGEST_QUOTA, Tuning, defaulted_settings, memory_warning, tuning
+from etcd_operator.resources.tuning import (
+    LARGEST_QUOTA,
+    LOG_RESERVE,
+    Tuning,
+    defaulted_settings,
+    heap_limit,
+    memory_warning,
+    tuning,
+    volume_warning,
+)
 from tests.builders import a_spec
 
 if TYPE_CHECKING:
@@ -101,3 +111,30 @@ def test_memory_in_thousandths_of_a_byte_causes_a_warning(kind):
     said = memory_warning(a_spec(resources={kind: {"memory": "512m"}}))
     assert said == f"resources.{kind}.memory is 512m, and m means a thousandth of a byte: write 512Mi"
     assert memory_warning(a_spec(resources={kind: {"memory": "1288490188800m"}})) is None  # 1.2Gi
+
+
+@pytest.mark.parametrize(
+    ("size", "etcd", "quota", "count"),
+    [
+        ("1Gi", {}, 256, 170),
+        ("2Gi", {}, 768, 512),
+        ("8Gi", {}, 3840, 2560),
+        ("16Gi", {}, 8192, 5120),
+        ("32Gi", {}, 8192, 10_000),
+        ("8Gi", {"quota": "1Gi"}, 1024, 4437),
+        ("8Gi", {"extraArgs": {"max-request-bytes": str(10 * MEBIBYTE)}}, 3840, 384),
+        ("8Gi", {"extraArgs": {"max-request-bytes": "many"}}, 3840, 2560),
+        ("1Gi", {"extraArgs": {"max-request-bytes": str(10 * MEBIBYTE)}}, 256, 100),
+    ],
+)
+def test_a_new_cluster_has_room_for_the_log_beside_a_full_database(size, etcd, quota, count):
+    spec = replace(a_spec(storage={"size": size}, etcd=etcd), sizing=Sizing(LOG_RESERVE))
+    assert (tuning(spec).quota, tuning(spec).snapshot_count) == (quota * MEBIBYTE, count)
+    assert volume_warning(spec) is None
+
+
+def test_only_new_clusters_with_a_memory_limit_get_a_heap_limit():
+    assert heap_limit(replace(limited("1Gi"), sizing=Sizing(LOG_RESERVE))) == 768 * MEBIBYTE
+    assert heap_limit(replace(limited(None), sizing=Sizing(LOG_RESERVE, GIBIBYTE))) == 768 * MEBIBYTE
+    assert heap_limit(replace(limited(None), sizing=Sizing(LOG_RESERVE))) is None
+    assert heap_limit(limited("1Gi")) is None

@@ -1,0 +1,33 @@
+"""What the operator has settled about the size of a cluster: `status.sizing`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Self
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+
+@dataclass(frozen=True, slots=True)
+class Sizing:
+    """Sizes in bytes. The defaults are those of a cluster that an earlier release has created.
+
+    `log_reserve` is the part of each volume that the automatic quota leaves to the log. `memory_limit` is the limit
+    that Kubernetes gave the first Pods although the spec had none. Both are fixed once clients can connect, because a
+    lower quota could stop their writes. `database` is the size of the largest database, rounded up; 0 if unknown.
+    """
+
+    log_reserve: int = 0
+    memory_limit: int | None = None
+    database: int = 0
+
+    @classmethod
+    def parse(cls, saved: Mapping[str, int]) -> Self:
+        """Parse `status.sizing`."""
+        return cls(saved.get("logReserveBytes", 0), saved.get("memoryLimitBytes"), saved.get("databaseBytes", 0))
+
+    def to_json(self) -> dict[str, int]:
+        """Return `status.sizing`."""
+        known = {"memoryLimitBytes": self.memory_limit, "databaseBytes": self.database}
+        return {"logReserveBytes": self.log_reserve, **{name: size for name, size in known.items() if size}}

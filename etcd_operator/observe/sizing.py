@@ -1,0 +1,70 @@
+"""Settles what the automatic quota of a new cluster depends on. It is saved with the status, before any step."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.observation import Unknown
+from etcd_operator.resources import admitted
+from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since
+from etcd_operator.resources.tuning import LOG_RESERVE, tuning
+
+if TYPE_CHECKING:
+    from etcd_operator.api.sizing import Sizing
+    from etcd_operator.observation import Observation
+    from etcd_operator.record import MembershipRecord
+
+_SMALLEST_STEP = 64 * 2**20
+
+
+def with_sizing(observed: Observation) -> Observation:
+    """Return `observed` with the sizing that is in force from now on."""
+    cluster = observed.cluster
+    sizing = cluster.spec.sizing if _has_served(cluster.record) else _before_first_client(observed)
+    sizing = replace(sizing, database=_database(observed) or sizing.database)
+    return replace(observed, cluster=replace(cluster, spec=replace(cluster.spec, sizing=sizing)))
+
+
+def _has_served(record: MembershipRecord) -> bool:
+    """Return whether clients have reached this EtcdCluster, also before an EtcdRestore."""
+    replaces_one = record.in_place is not None and record.in_place.other.accepts_clients
+    return record.accepts_clients or replaces_one or bool(record.replaced)
+
+
+def _before_first_client(observed: Observation) -> Sizing:
+    """Return the sizing of a cluster that is starting. A backup that doesn't fit with it gets the largest quota."""
+    spec, sizing = observed.cluster.spec, observed.cluster.spec.sizing
+    if _is_new(observed):
+        sizing = replace(sizing, log_reserve=LOG_RESERVE)
+    if sizing.log_reserve and sizing.memory_limit is None:
+        sizing = replace(sizing, memory_limit=_imposed_limit(observed))
+    needed = observed.cluster.record.restored_bytes
+    options = (sizing, replace(sizing, memory_limit=None), replace(sizing, memory_limit=None, log_reserve=0))
+    return next((each for each in options if needed < tuning(replace(spec, sizing=each)).quota), options[-1])
+
+
+def _is_new(observed: Observation) -> bool:
+    """Return whether nothing was created for the cluster yet. A status without members may have been lost."""
+    return not (observed.cluster.record.voters or observed.pods or observed.claims)
+
+
+def _imposed_limit(observed: Observation) -> int | None:
+    """Return the memory limit that a LimitRange or a webhook gives to Pods without one; None if there is none."""
+    spec = observed.cluster.spec
+    if "memory" in spec.resources.get("limits", {}):
+        return None
+    limits = (
+        admitted.memory_limit(pod.admitted)
+        for pod in observed.pods.values()
+        if "resources" not in changed_since(pod.meta.annotations.get(APPLIED_SETTINGS, ""), spec)
+    )
+    return min(filter(None, limits), default=None)
+
+
+def _database(observed: Observation) -> int:
+    """Return the size of the largest database, rounded up so far that it rarely changes; 0 if no member responds."""
+    statuses = (view.status for view in observed.etcd.views.values())
+    size = max((status.db_size for status in statuses if not isinstance(status, Unknown)), default=0)
+    step = max(_SMALLEST_STEP, (1 << size.bit_length()) // 16)
+    return size and (size // step + 1) * step

@@ -1,0 +1,31 @@
+"""Guards for what platforms do to Pods: limits, policies, assigned users, and waits that don't end."""
+
+from __future__ import annotations
+
+from tests.mutants.mutation import mutations
+
+ALL = (
+    *mutations(
+        "observe/sizing.py",
+        (
+            "the quota of a cluster with clients never changes",
+            "record.accepts_clients or replaces_one",
+            "replaces_one",
+        ),
+        ("an EtcdRestore doesn't change the quota", " or replaces_one or", " or"),
+        ("a restored cluster keeps its quota", " or bool(record.replaced)", ""),
+        (
+            "a cluster with named members keeps its quota",
+            "observed.cluster.record.voters or observed.pods",
+            "observed.pods",
+        ),
+        ("a cluster that has lost its status keeps its quota", " or observed.claims)", ")"),
+        ("the quota of an earlier release ignores a LimitRange", "sizing.log_reserve and sizing.m", "sizing.m"),
+        ("the reserve never keeps a backup from fitting its quota", "if needed < tuning", "if 0 < tuning"),
+    ),
+    *mutations(
+        "resources/tuning.py",
+        ("the quota leaves room for the log", "(holds - reserve) // 2,", "holds // 2,"),
+        ("the log between two snapshots fits beside the quota", "if not spec.sizing.log_reserve:", "if spec:"),
+    ),
+)

@@ -1,0 +1,110 @@
+"""A new cluster gets a quota that fits its volume and memory. The quota of an existing one never changes."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_operator.api.restore import InPlacePhase
+from etcd_operator.api.sizing import Sizing
+from etcd_operator.observe import parse
+from etcd_operator.observe.sizing import with_sizing
+from etcd_operator.record import InPlace, MembershipRecord, Replaced, Restore
+from etcd_operator.resources.tuning import LOG_RESERVE, tuning
+from tests.builders import Stage, an_observation, cluster_json, reporting, with_record, with_spec
+from tests.unit.plan.decide import decide, deletions
+from tests.unit.status.write import status_of
+
+MEBIBYTE = 2**20
+STABLE = an_observation(Stage.STABLE)
+STARTING = with_record(STABLE, cluster_id=None)
+NEW = replace(with_record(STARTING, voters=()), pods={}, claims={})
+RESERVED = Sizing(LOG_RESERVE)
+
+
+def saved(observed, sizing):
+    return replace(observed, cluster=replace(observed.cluster, spec=replace(observed.cluster.spec, sizing=sizing)))
+
+
+def limited(observed, memory="512Mi"):
+    admitted = {"containers": [{"name": "etcd", "resources": {"limits": {"memory": memory}}}]}
+    return replace(observed, pods={name: replace(pod, admitted=admitted) for name, pod in observed.pods.items()})
+
+
+def quota(observed):
+    return tuning(with_sizing(observed).cluster.spec).quota // MEBIBYTE
+
+
+def backup(mebibytes):
+    return Restore("prod", "shop/orders", "shop/orders/u/1", "", mebibytes * MEBIBYTE, revision=1, new_revision=2)
+
+
+def test_a_new_cluster_reserves_room_for_the_log_and_saves_that():
+    assert quota(NEW) == 3840
+    status = status_of(with_sizing(NEW))
+    assert parse.cluster(cluster_json(status=status)).spec.sizing.log_reserve == LOG_RESERVE
+
+
+@pytest.mark.parametrize(
+    "existing",
+    [
+        STABLE,
+        STARTING,
+        replace(STARTING, pods={}, claims={}),
+        replace(NEW, claims=STABLE.claims),
+        replace(NEW, pods=STABLE.pods),
+    ],
+    ids=["running", "starting", "named", "status lost while hibernated", "status and claims lost"],
+)
+def test_a_cluster_of_an_earlier_release_keeps_its_quota(existing):
+    assert quota(limited(existing)) == 4096
+
+
+def test_the_limit_of_the_first_pods_lowers_the_quota_and_they_are_recreated():
+    observed = with_sizing(limited(saved(an_observation(Stage.STARTED), RESERVED)))
+    assert quota(observed) == 256
+    assert deletions(decide(observed)) == {f"delete Pod {name}" for name in STABLE.pods}
+
+
+def test_the_first_limit_stays():
+    assert quota(limited(saved(STARTING, Sizing(LOG_RESERVE, 512 * MEBIBYTE)), "1Gi")) == 256
+
+
+@pytest.mark.parametrize(
+    "served",
+    [
+        STABLE,
+        with_record(STARTING, in_place=InPlace("r", "u", InPlacePhase.STARTING, STABLE.cluster.record)),
+        with_record(STARTING, replaced=(Replaced(1, "u", "3.6.16", 1),)),
+    ],
+)
+def test_a_limit_that_appears_after_the_first_client_changes_no_quota(served):
+    assert quota(limited(saved(served, RESERVED))) == 3840
+
+
+def test_the_limit_of_an_earlier_spec_is_not_taken_for_that_of_the_namespace():
+    changed = with_spec(STARTING, resources={"requests": {"memory": "1Gi"}})
+    assert quota(limited(saved(changed, RESERVED))) == 3840
+
+
+def test_a_limit_in_the_spec_wins():
+    asked = with_spec(STABLE, resources={"limits": {"memory": "2Gi"}})
+    assert quota(saved(asked, Sizing(LOG_RESERVE, 512 * MEBIBYTE))) == 1024
+
+
+@pytest.mark.parametrize(("size", "expected"), [(200, 256), (300, 3840), (4000, 4096), (5000, 4096)])
+@pytest.mark.parametrize("in_place", [False, True])
+def test_a_backup_that_fitted_the_quota_of_an_earlier_release_still_fits(size, expected, in_place):
+    run = InPlace("r", "u", InPlacePhase.PREPARING, MembershipRecord(restore=backup(size)))
+    restoring = with_record(STARTING, in_place=run) if in_place else with_record(STARTING, restore=backup(size))
+    assert quota(limited(saved(restoring, RESERVED))) == expected
+
+
+@pytest.mark.parametrize(("size", "rounded"), [(1, 64), (63, 64), (64, 128), (1000, 1024), (2100, 2304)])
+def test_the_size_of_the_database_is_rounded_up(size, rounded):
+    observed = reporting(STABLE, next(iter(STABLE.pods)), db_size=size * MEBIBYTE)
+    assert with_sizing(observed).cluster.spec.sizing.database == rounded * MEBIBYTE
+
+
+def test_the_size_of_the_database_stays_while_no_member_responds():
+    silent = replace(saved(STABLE, Sizing(database=2**30)), etcd=an_observation(Stage.STARTED).etcd)
+    assert with_sizing(silent).cluster.spec.sizing.database == 2**30
