@@ -7,12 +7,15 @@ from typing import TYPE_CHECKING
 from etcd_operator.agent_api.untrusted import printable
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.observe.corruption import corruption_reason
-from etcd_operator.observe.termination_message import exit_reason
-from etcd_operator.resources.pod import ETCD_CONTAINER, START_CHECK_CONTAINER, START_COMMAND
+from etcd_operator.observe.remedies import FOR_MEMBERS, how_it_ended, remedy
+from etcd_operator.resources.pod import ETCD_CONTAINER, START_CHECK_CONTAINER, START_COMMAND, VERSION_CONTAINER
 from etcd_operator.startcheck.check import ExitCode, verdict_of
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
+
+OWN_CONTAINERS = frozenset({ETCD_CONTAINER, VERSION_CONTAINER, START_CHECK_CONTAINER})
+"""All others were injected, for example by a service mesh, and say nothing about etcd."""
 
 IMAGE_TROUBLE = frozenset(
     {
@@ -50,10 +53,12 @@ def container_problem(container: Json) -> Problem | None:
 
 
 def _end(container: str, ended: Json) -> str:
-    """Return how a container exited. A specific reason such as OOMKilled needs no message."""
-    reason = ended.get("reason", "Error")
-    word = reason if reason not in {"Error", "StartError"} else exit_reason(ended.get("message", ""))
-    return f"{container} exited with {ended['exitCode']}" + (f": {word}" if word else "")
+    """Return why a container exited, and for one of the operator's what to do."""
+    cause = how_it_ended(ended)
+    words = f"{container} exited with {ended['exitCode']}" + (f": {cause}" if cause else "")
+    if container not in OWN_CONTAINERS:
+        return words
+    return words + (remedy(cause, FOR_MEMBERS) or f"; kubectl logs --previous -c {container} has its log")
 
 
 def _of_data(container: str, ended: Json, words: str) -> Problem | None:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.agent_api.errors import ErrorCode
 from etcd_operator.agent_api.reports import Failure, read
 from etcd_operator.agent_api.untrusted import json_object
+from etcd_operator.observe.remedies import FOR_BACKUPS_AND_RESTORES, how_it_ended, remedy
 from etcd_operator.observe.termination_message import exit_reason
 
 if TYPE_CHECKING:
@@ -49,11 +50,20 @@ def container_error(container: Json) -> str:
     state, name = container.get("state", {}), container["name"]
     over, reason = state.get("terminated", {}), state.get("waiting", {}).get("reason")
     if over.get("exitCode"):
-        message = _explained(read(Failure.parse, report_of(over))) or exit_reason(over.get("message", ""))
-        return message or f"{name}: {over.get('reason', 'Error')} (exit code {over['exitCode']})"
+        message = _explained(read(Failure.parse, report_of(over)))
+        return message or _unreported(name, over)
     if reason in {None, "PodInitializing", "ContainerCreating"}:
         return ""
     return f"{name}: {reason}: {state['waiting'].get('message', '')}"
+
+
+def _unreported(name: str, over: Json) -> str:
+    """Return why a container has exited without a report of the agent, and what to do."""
+    cause = how_it_ended(over)
+    if not cause:
+        return f"{name} exited with {over['exitCode']}; kubectl logs -c {name} has its log"
+    subject = "" if cause == exit_reason(over.get("message", "")) else f"{name}: "
+    return f"{subject}{cause}{remedy(cause, FOR_BACKUPS_AND_RESTORES)}"
 
 
 def unscheduled(status: Json) -> str:

@@ -14,7 +14,7 @@ from etcd_operator.api.sizing import Sizing
 from etcd_operator.api.times import duration
 from etcd_operator.format1 import read as format1
 from etcd_operator.observation import Backup, Budget, Cause, Claim, Cluster, Meta, Node, Pod, Problem, Secret, Service
-from etcd_operator.observe.container_problem import container_problem
+from etcd_operator.observe.container_problem import OWN_CONTAINERS, container_problem
 from etcd_operator.record import read_record
 from etcd_operator.resources.backup import BEFORE_VERSION, SLOT
 from etcd_operator.resources.ownership import CLUSTER_UID, MEMBER, TRAFFIC_STOPPED_AT
@@ -36,9 +36,6 @@ GROWTH = frozenset({"Resizing", "FileSystemResizePending", "ControllerResizeErro
 """The conditions of a claim whose volume is being expanded."""
 
 PEERS_FLAG = "--peers="
-
-OWN_CONTAINERS = frozenset({ETCD_CONTAINER, VERSION_CONTAINER, START_CHECK_CONTAINER})
-"""All others were injected, for example by a service mesh, and say nothing about etcd."""
 
 KUBELET_UNREADY = frozenset({"ContainersNotReady", "ReadinessGatesNotReady"})
 """The kubelet's reasons for `Ready=False`. A node controller gives none."""

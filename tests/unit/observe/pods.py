@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from etcd_operator.observation import Cause, Problem
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import member_labels
 from tests.builders import IDENTITY, MEMBERS, START_CHECK, a_meta, object_json
@@ -92,3 +93,9 @@ def pod(
         **status,
     }
     return body
+
+
+def without_remedy(problem):
+    """Return the problem of a container that has exited without what to do, which test_remedies.py checks."""
+    crashes = problem is not None and problem.cause is Cause.CRASHING
+    return Problem(problem.cause, problem.message.partition("; ")[0]) if crashes else problem

@@ -9,7 +9,7 @@ import pytest
 
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.observe import parse
-from tests.unit.observe.pods import INITIALIZING, PASSED, RUNNING, pod, terminated, waiting
+from tests.unit.observe.pods import INITIALIZING, PASSED, RUNNING, pod, terminated, waiting, without_remedy
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -137,4 +137,4 @@ PROBLEMS: dict[str, tuple[Json, Problem | None]] = {
 
 @pytest.mark.parametrize(("body", "problem"), PROBLEMS.values(), ids=PROBLEMS)
 def test_a_pod_has_the_problem_that_keeps_etcd_from_running(body: Json, problem: Problem | None) -> None:
-    assert parse.pod(body).problem == problem
+    assert without_remedy(parse.pod(body).problem) == problem

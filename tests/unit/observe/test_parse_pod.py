@@ -14,7 +14,7 @@ from etcd_operator.resources.ownership import TRAFFIC_STOPPED_AT, traffic_stop
 from etcd_operator.resources.pod import FirstStart, InitialClusterState, Restart, member_pod
 from etcd_operator.startcheck.check import ExitCode, Verdict
 from tests.builders import IDENTITY, MEMBERS, START_CHECK, a_spec
-from tests.unit.observe.pods import INITIALIZING, MEMBER, PASSED, RUNNING, pod, terminated, waiting
+from tests.unit.observe.pods import INITIALIZING, MEMBER, PASSED, RUNNING, pod, terminated, waiting, without_remedy
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -182,7 +182,7 @@ CASES: dict[str, tuple[Json, Problem | None]] = {
 
 @pytest.mark.parametrize(("body", "problem"), CASES.values(), ids=CASES)
 def test_a_pod_has_the_problem_that_kubernetes_reports(body: Json, problem: Problem | None) -> None:
-    assert parse.pod(body).problem == problem
+    assert without_remedy(parse.pod(body).problem) == problem
 
 
 @pytest.mark.parametrize(

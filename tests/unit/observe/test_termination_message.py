@@ -35,3 +35,28 @@ def test_only_the_message_with_which_etcd_exited_is_reported(message: str, reaso
 def test_the_rest_of_a_truncated_line_is_not_reported() -> None:
     kept = "\n".join([TRACE[20:], *[TRACE] * (KEPT // len(TRACE) + 1)])
     assert "alice" not in exit_reason(kept)
+
+
+FLAGS = json.dumps({"level": "warn", "msg": "failed to verify flags", "error": "unexpected TLS version"})
+AT = "2026-12-26T05:04:39.595675Z"
+
+
+@pytest.mark.parametrize(
+    ("message", "reason"),
+    [
+        ("unknown: -colour\nUsage:\n\n  etcd [flags]\n    Start it.\nSee the manual.\n", "unknown: -colour"),
+        ("Error: unknown flag: --x\nUsage:\n  etcdutl\n\nFlags:\n  -h\n\n", "Error: unknown flag: --x"),
+        ("usage: check [-h]\n   [--wait]\ncheck: error: no --name\n", "check: error: no --name"),
+        ("Usage: etcd-backup\nTry --help.\n\nError: No such option: --x\n", "Error: No such option: --x"),
+        ("  -h, --help   help\n\nGlobal Flags:\n  -w string   format\n", ""),
+        (f"{SLOW}\n{FLAGS}\n", "failed to verify flags: unexpected TLS version"),
+        ("panic: nil map\n[signal SIGSEGV]\n\ngoroutine 1 [running]:\nmain.main()\n\tmain.go:3\n", "panic: nil map"),
+        ('Traceback (most recent call last):\n  File "x"\nOSError: full\n', "OSError: full"),
+        ('{"verdict": "VolumeUnreadable", "message": "it cannot be used"}', "it cannot be used"),
+        (f'{AT}\tfatal\tetcd.go:1\tit failed\t{{"error": "full"}}\nmain.main\n\tmain.go:3\n', "it failed: full"),
+        (f'{AT}\twarn\tutil.go:1\ttook too long\t{{"request": "key:customers/alice"}}\n', ""),
+        (f'failed","error":"full","stacktrace":"{"x" * KEPT}"}}\n', "full"),
+    ],
+)
+def test_the_cause_is_found_among_usage_texts_and_stack_traces(message, reason):
+    assert exit_reason(message) == reason

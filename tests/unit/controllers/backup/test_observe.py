@@ -34,6 +34,8 @@ MANIFEST = {
 BACKUP_SAVED = SavedBackup("shop/orders/uid/nightly", "2026-12-17T12:00:00Z", 1.5, 2000, 1000, 7, "3.6.16")
 TEST = {"passed": True, "keys": 3}
 
+KILLED = "save: it was killed, for example after a failed liveness probe; kubectl describe pod has the events"
+
 
 def job(**condition: str) -> Json:
     """Return a Job that is running, or has ended with this condition."""
@@ -111,7 +113,7 @@ def test_the_results_of_an_earlier_pod_are_kept() -> None:
             {},
             "save: CreateContainerConfigError: no Secret",
         ),
-        ([pod(ended("save", 137))], {}, "save: Error (exit code 137)"),
+        ([pod(ended("save", 137))], {}, KILLED),
         (
             [pod(waiting("save"), conditions=[{"type": "PodScheduled", "status": "False", "message": "0/3 nodes"}])],
             {},
