@@ -499,6 +499,45 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
+                    securityContext:
+                      description: |-
+                        As in a Pod, for members, backups and restores. Each field replaces its default: user, group and
+                        fsGroup 65532, runAsNonRoot, and the runtime's seccomp profile. If the namespace rejects 65532
+                        and assigns IDs, as on OpenShift, the operator leaves them to it.
+                      type: object
+                      x-kubernetes-validations:
+                        - rule: "!has(self.runAsUser) || self.runAsUser != 0 || has(self.runAsNonRoot) && !self.runAsNonRoot"
+                          message: "user 0 is root: use another runAsUser, or set runAsNonRoot: false"
+                      properties:
+                        runAsUser: &id {type: integer, format: int64, minimum: 0, maximum: 2147483647}
+                        runAsGroup: *id
+                        runAsNonRoot: {type: boolean}
+                        fsGroup: *id
+                        fsGroupChangePolicy: {type: string, enum: [OnRootMismatch, Always]}
+                        supplementalGroups: {type: array, maxItems: 32, items: *id}
+                        seLinuxOptions:
+                          type: object
+                          properties:
+                            user: {type: string, maxLength: 253}
+                            role: {type: string, maxLength: 253}
+                            type: {type: string, maxLength: 253}
+                            level: {type: string, maxLength: 253}
+                        seccompProfile: &profile
+                          type: object
+                          required: [type]
+                          properties:
+                            type: {type: string, enum: [RuntimeDefault, Localhost, Unconfined]}
+                            localhostProfile: {type: string, maxLength: 4095}
+                        appArmorProfile: *profile
+                        sysctls:
+                          type: array
+                          maxItems: 32
+                          items:
+                            type: object
+                            required: [name, value]
+                            properties:
+                              name: {type: string, maxLength: 253}
+                              value: {type: string, maxLength: 253}
                     tolerations:
                       description: Taints of nodes that the Pods tolerate, as in a Pod.
                       type: array

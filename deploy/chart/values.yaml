@@ -53,6 +53,10 @@ tolerations: []
 affinity: {}
 priorityClassName: ""
 
+# Added to the securityContext of the operator's Pods, which has runAsNonRoot and the runtime's seccomp profile. Without
+# runAsUser, the operator runs as the image's user 65532, or as the one that the namespace assigns.
+podSecurityContext: {}
+
 # Additional labels and annotations of the operator's Pods.
 podLabels: {}
 podAnnotations: {}

@@ -50,11 +50,15 @@ Change = Callable[[Json], object]
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """A webhook's response: after `seconds`, with a changed Pod spec, or a `refusal` with HTTP status and message."""
+    """A webhook's response: after `seconds`, with a changed Pod spec, or a `refusal` with HTTP status and message.
+
+    Dry runs are allowed at once and unchanged, unless it applies `in_dry_runs`.
+    """
 
     change: Change | None = None
     seconds: float = 0.0
     refusal: tuple[int, str] | None = None
+    in_dry_runs: bool = False
 
 
 def container(name: str, image: str, command: Sequence[str]) -> Json:
@@ -284,7 +288,7 @@ def gateway(cluster: Cluster) -> IPv4Address:
 class ReviewServer:
     """Answers AdmissionReviews over HTTPS on a free port of `address` until it is closed.
 
-    Dry runs are allowed at once. `asked` is true once there was a review. `ca` is the certificate (PEM) of the
+    `asked` is true once there was a review. `ca` is the certificate (PEM) of the
     CA that signed the server's certificate.
     """
 
@@ -316,7 +320,7 @@ class ReviewServer:
     def review(self, request: Json) -> Json:
         """Return the response to a request. Raises ConnectionAbortedError if the server is closed in the meantime."""
         self.asked = True
-        if request.get("dryRun"):
+        if request.get("dryRun") and not self._answer.in_dry_runs:
             return {"uid": request["uid"], "allowed": True}
         if self._closing.wait(self._answer.seconds):
             raise ConnectionAbortedError

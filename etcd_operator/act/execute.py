@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import base64
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from etcd_operator import pki
+from etcd_operator.act.admission import create_job, create_pod
+from etcd_operator.act.dry_runs import DryRuns
 from etcd_operator.kube.errors import Refused
 from etcd_operator.kube.port import Precondition
 from etcd_operator.plan.model import Create, CreateCA, Delete, KeepCA, Patch, WriteSecret
@@ -29,10 +31,16 @@ class Executor:
     kube: Kube
     members: MembershipExecutor
     observed: Observation
+    dry_runs: DryRuns = field(default_factory=DryRuns)
 
     async def execute(self, step: Step) -> None:
         """Carry out `step`. Raises KubeError, and whatever `MembershipExecutor` raises."""
         match step:
+            case Patch() | Delete() if step.successor is not None:
+                if await self.dry_runs.allow_stop(
+                    self.kube, self._namespace, self.observed.pods[step.name], step.successor
+                ):
+                    await change_object(self.kube, self._namespace, step)
             case Create() | Patch() | Delete():
                 await change_object(self.kube, self._namespace, step)
             case CreateCA():
@@ -105,6 +113,10 @@ class Executor:
 async def change_object(kube: Kube, namespace: str, step: Step) -> None:
     """Carry out a step that creates, changes or deletes one object. Raises KubeError."""
     match step:
+        case Create(kind=Kind.POD):
+            await create_pod(kube, namespace, step.body)
+        case Create(kind=Kind.JOB):
+            await create_job(kube, namespace, step.body)
         case Create():
             await kube.create(step.kind, namespace, step.body)
         case Patch():

@@ -88,6 +88,7 @@ class PodSettings:
     tolerations: tuple[Json, ...]
     topology_spread_constraints: tuple[Json, ...] | None
     priority_class_name: str | None
+    security_context: Json = field(default_factory=dict)
 
     @property
     def is_spread_by_operator(self) -> bool:
@@ -249,6 +250,7 @@ class ClusterSpec:
                 tolerations=tuple(pod.get("tolerations", ())),
                 topology_spread_constraints=None if spread is None else tuple(spread),
                 priority_class_name=pod.get("priorityClassName"),
+                security_context=pod.get("securityContext", {}),
             ),
             etcd=EtcdSettings(
                 quota=str(etcd["quota"]),

@@ -6,6 +6,7 @@ import secrets
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from etcd_operator.act.dry_runs import DryRuns
 from etcd_operator.act.execute import Executor
 from etcd_operator.act.membership import MembershipExecutor
 from etcd_operator.api.conditions import Action, BlockReason
@@ -58,8 +59,12 @@ class ClusterReconciler(Reconciler["Observation"]):
     memory: LastKnownState = field(default_factory=LastKnownState)
     _nodes: Nodes = field(default_factory=Nodes)
     _backups: Backups = field(default_factory=Backups)
+    _dry_runs: DryRuns = field(init=False)
     _unsaved_nodes: dict[str, str] = field(default_factory=dict)
     _metrics: ClusterMetrics = field(default_factory=ClusterMetrics)
+
+    def __post_init__(self) -> None:
+        self._dry_runs = DryRuns(self.timer)
 
     @property
     def kind(self) -> Kind:
@@ -107,7 +112,8 @@ class ClusterReconciler(Reconciler["Observation"]):
         if isinstance(step, MoveLeader):
             self._metrics.expect_leader(step.member_id)
         try:
-            await Executor(self.kube, MembershipExecutor(self.etcd, observed, self.remaining), observed).execute(step)
+            members = MembershipExecutor(self.etcd, observed, self.remaining)
+            await Executor(self.kube, members, observed, self._dry_runs).execute(step)
         finally:
             if isinstance(step, Create | Delete) and step.kind is Kind.BACKUP:
                 self._backups.forget()

@@ -102,9 +102,10 @@ class KubeClient:
                 return items
             query["continue"] = more
 
-    async def create(self, kind: Kind, namespace: str, body: Json) -> Json:
+    async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
         """See `Kube.create`."""
-        return await self._call("create", kind, path(kind, namespace), method="POST", body=body)
+        query = "?dryRun=All" if dry_run else ""
+        return await self._call("create", kind, path(kind, namespace) + query, method="POST", body=body)
 
     async def patch(
         self, kind: Kind, namespace: str, name: str, patch: Json, *, precondition: Precondition, status: bool = False

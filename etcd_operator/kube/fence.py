@@ -46,10 +46,10 @@ class FencedKube:
         """See `Kube.list`."""
         return await self._inner.list(kind, namespace, labels=labels, fields=fields, limit=limit)
 
-    async def create(self, kind: Kind, namespace: str, body: Json) -> Json:
+    async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
         """See `Kube.create`. Raises NotLeading."""
         self._check()
-        return await self._inner.create(kind, namespace, body)
+        return await self._inner.create(kind, namespace, body, dry_run=dry_run)
 
     async def patch(
         self, kind: Kind, namespace: str, name: str, patch: Json, *, precondition: Precondition, status: bool = False

@@ -37,8 +37,11 @@ class Kube(Protocol):
         `namespace` None means all namespaces. `limit` is the maximum number of objects.
         """
 
-    async def create(self, kind: Kind, namespace: str, body: Json) -> Json:
-        """Create `body` and return the created object. Raises AlreadyExists."""
+    async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
+        """Create `body` and return the created object. Raises AlreadyExists, but only if it was admitted.
+
+        With `dry_run`, nothing is stored.
+        """
 
     async def patch(
         self, kind: Kind, namespace: str, name: str, patch: Json, *, precondition: Precondition, status: bool = False

@@ -5,7 +5,7 @@ A step has the conditions under which it may run, and never a secret.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -34,12 +34,13 @@ class Create:
 
 @dataclass(frozen=True, slots=True)
 class Patch:
-    """Change an object, if it is still exactly as observed."""
+    """Change an object, if it is still exactly as observed. `successor` is as in `Delete`."""
 
     kind: Kind
     target: Meta
     patch: Json
     why: str
+    successor: Json | None = field(default=None, compare=False, repr=False)
 
     @property
     def name(self) -> str:
@@ -53,12 +54,15 @@ class Delete:
 
     `grace` is the number of seconds that a Pod's processes have to end; None is the Pod's own setting. With 0,
     Kubernetes doesn't wait for the node. That is only safe if its work is done, or if etcd no longer lists the member.
+
+    With a `successor`, the step runs only if Kubernetes admits that Pod in a dry run.
     """
 
     kind: Kind
     target: Meta
     why: str
     grace: int | None = None
+    successor: Json | None = field(default=None, compare=False, repr=False)
 
     @property
     def name(self) -> str:

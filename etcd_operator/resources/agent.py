@@ -5,16 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.resources.secret import CA_BUNDLE
+from etcd_operator.resources.security import security_context
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from etcd_operator.api.backup import StoreSpec
-    from etcd_operator.api.cluster import Json
+    from etcd_operator.api.cluster import Json, PodSettings
     from etcd_operator.resources.pod import OperatorImage
-
-USER = 65532
-"""The user and group of every container: those of etcd's image."""
 
 NODE_LOST_AFTER = 30
 """Seconds after which a Pod on a lost node is replaced. The default of Kubernetes is 300."""
@@ -70,19 +68,13 @@ def container(name: str, reference: str, pull_policy: str, resources: Json) -> J
     }
 
 
-def agent_pod(store: StoreSpec | None, pull_secrets: Iterable[str]) -> Json:
+def agent_pod(settings: PodSettings, store: StoreSpec | None, pull_secrets: Iterable[str]) -> Json:
     """Return the fields of a Pod's spec that all Pods with the agent have in common."""
     pod: Json = {
         "restartPolicy": "Never",
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,
-        "securityContext": {
-            "runAsNonRoot": True,
-            "runAsUser": USER,
-            "runAsGroup": USER,
-            "fsGroup": USER,
-            "seccompProfile": {"type": "RuntimeDefault"},
-        },
+        "securityContext": security_context(settings),
         "imagePullSecrets": [{"name": name} for name in dict.fromkeys(pull_secrets)],
     }
     if store is not None and store.service_account_name is not None:

@@ -152,7 +152,7 @@ def _pod(
         agent_of(CHECK, check, mounts=[work]),
     )
     return {
-        **agent_pod(store, (*spec.image.pull_secrets, *agent.pull_secrets)),
+        **agent_pod(spec.pod, store, (*spec.image.pull_secrets, *agent.pull_secrets)),
         "nodeSelector": spec.pod.node_selector,
         "tolerations": [*spec.pod.tolerations, *LOST_NODE],
         # Prefer nodes without members, which need their disks and CPUs.

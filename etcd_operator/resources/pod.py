@@ -21,6 +21,7 @@ from etcd_operator.resources.secret import (
     SERVER_CERTIFICATE,
     SERVER_KEY,
 )
+from etcd_operator.resources.security import security_context
 from etcd_operator.resources.settings import APPLIED_SETTINGS, applied_settings
 from etcd_operator.resources.start import FirstStart, InitialClusterState, Restart
 from etcd_operator.resources.tuning import heap_limit, tuning
@@ -61,7 +62,6 @@ ETCD = "/usr/local/bin/etcd"
 
 VOLUME_MOUNT = {"name": "data", "mountPath": "/var/lib/etcd"}
 _PEER_FILES = "peer-tls"
-_USER = 65532
 _SHORT_PANICS = {"name": "GOTRACEBACK", "value": "none"}
 """Kubernetes keeps 2 KiB of a termination message. Without stack traces, they include the cause."""
 INITIAL_CLUSTER_VARIABLE = "ETCD_INITIAL_CLUSTER"
@@ -148,14 +148,7 @@ def _spec(
         "terminationGracePeriodSeconds": 30,
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,  # a Service named "etcd" would add ETCD_* variables to etcd's environment
-        "securityContext": {
-            "runAsNonRoot": True,
-            "runAsUser": _USER,
-            "runAsGroup": _USER,
-            "fsGroup": _USER,
-            "fsGroupChangePolicy": "OnRootMismatch",
-            "seccompProfile": {"type": "RuntimeDefault"},
-        },
+        "securityContext": {"fsGroupChangePolicy": "OnRootMismatch", **security_context(spec.pod)},
         "imagePullSecrets": [{"name": name} for name in dict.fromkeys(secrets)],
         "initContainers": [*_image_pull(spec, start), *checks],
         "containers": [_etcd(identity, spec, member, start)],

@@ -76,7 +76,7 @@ def find_pod(
     """Return the Pod that finds the backup at `path`, or the newest one below it."""
     find = agent_container(FIND, ["describe", path], store, agent, resources=_resources(spec))
     pod = {
-        **agent_pod(store, agent.pull_secrets),
+        **agent_pod(spec.pod, store, agent.pull_secrets),
         "nodeSelector": spec.pod.node_selector,
         # Kubernetes uses the first toleration that matches.
         "tolerations": [*LOST_NODE, *spec.pod.tolerations],
@@ -167,7 +167,7 @@ def _restoring(
     full = restore.size * 10 >= tuning(spec).quota * 9
     place = placement(identity, spec, ())
     pod = {
-        **agent_pod(store, (*spec.image.pull_secrets, *agent.pull_secrets)),
+        **agent_pod(spec.pod, store, (*spec.image.pull_secrets, *agent.pull_secrets)),
         **place,
         "tolerations": [*LOST_NODE, *place["tolerations"]],
         "initContainers": [

@@ -56,7 +56,7 @@ def mark_pod_name(claim: str) -> str:
 def _pod(identity: Identity, spec: ClusterSpec, name: str, agent: OperatorImage, work: Json, volume: Json) -> Json:
     """The volume decides where it runs: the user's affinity is meant for members, and may have changed since."""
     pod = {
-        **agent_pod(None, agent.pull_secrets),
+        **agent_pod(spec.pod, None, agent.pull_secrets),
         "tolerations": [*LOST_NODE, *spec.pod.tolerations],
         "containers": [work],
         "volumes": [volume],

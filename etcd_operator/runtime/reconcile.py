@@ -261,6 +261,8 @@ def _object(step: Create | Patch | Delete | CreateCA | KeepCA | WriteSecret) -> 
 def _key(step: Step) -> tuple[str, str]:
     if isinstance(step, _ON_KUBERNETES):
         changed = _object(step)
+        if isinstance(step, Patch | Delete) and step.successor is not None:
+            return "Restart", step.name
         return type(step).__name__, f"{changed.kind} {changed.name}"
     return type(step).__name__, step.member
 

@@ -24,6 +24,26 @@ ALL = (
         ("the reserve never keeps a backup from fitting its quota", "if needed < tuning", "if 0 < tuning"),
     ),
     *mutations(
+        "plan/rules/rollout.py",
+        ("a dry run comes before a member loses its clients", "case (Patch() | Delete() as", "case (Delete() as"),
+        ("a dry run comes before a member loses its Pod", "case (Patch() | Delete() as", "case (Patch() as"),
+    ),
+    *mutations(
+        "act/dry_runs.py",
+        ("a rejected dry run stops no member", "if not fits_instead_of(refusal, old.admitted):", "if not refusal:"),
+        ("after a slow dry run the members are observed again", "return self._slow is None", "return True"),
+        ("a slow dry run counts only for the same Pod", " and self._slow[0] == successor", ""),
+        ("a slow dry run counts only for a while", " and started - self._slow[1] < SLOW_RESULT_LASTS", ""),
+    ),
+    *mutations(
+        "act/admission.py",
+        (
+            "a Pod has no user only if a dry run shows that it gets one",
+            "if not has_user(admitted):",
+            "if not admitted:",
+        ),
+    ),
+    *mutations(
         "resources/tuning.py",
         ("the quota leaves room for the log", "(holds - reserve) // 2,", "holds // 2,"),
         ("the log between two snapshots fits beside the quota", "if not spec.sizing.log_reserve:", "if spec:"),

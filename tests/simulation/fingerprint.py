@@ -166,7 +166,7 @@ def _machines(world: World) -> Iterator[str]:
         yield f"sandbox {pods.get(uid)}: {box.node} {box.stage} {box.running} {trouble} {variables} {uid in nodes.ran}"
     yield f"machines: {sorted(nodes.power.items(), key=str)} {sorted(nodes.missing_images)}"
     yield f"quota: {sorted(map(str, world.server.limits.items()))} {sorted(map(str, world.server.forbidden))}"
-    yield f"injected: {world.server.injected}"
+    yield f"injected: {world.server.injected} {world.server.memory_limit}"
     yield f"store: {world.nodes.store}"
     yield f"policy: {world.server.has_policy}"
     yield from (f"held: {name}" for name in nodes.stalled)

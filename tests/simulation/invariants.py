@@ -43,6 +43,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.cluster import ClusterSpec
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
+from etcd_operator.observe import parse
 from etcd_operator.record import RemovalCause
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
@@ -377,7 +378,7 @@ def changed_settings(world: World, pod: Json) -> tuple[str, ...]:
     """
     if world.cluster is None:
         return ()
-    spec, record = ClusterSpec.parse(world.cluster["spec"]), world.record
+    spec, record = parse.cluster(world.cluster).spec, world.record
     claim = world.server.find(Kind.CLAIM, NAMESPACE, pod["metadata"]["name"])
     holds = None if claim is None else storage.volume_bytes(claim) or None
     etcd = replace(spec.etcd, snapshot_count=1) if record.force_snapshots else spec.etcd

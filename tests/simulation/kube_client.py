@@ -92,8 +92,11 @@ class SimKube:
         """See `Kube.list`."""
         return self._view(kind).list(kind, namespace, labels=labels, fields=fields)[:limit]
 
-    async def create(self, kind: Kind, namespace: str, body: Json) -> Json:
+    async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
         """See `Kube.create`."""
+        if dry_run:
+            self._wire.require_alive()
+            return self._server.admit(kind, namespace, body)
         return self._write(Call(Verb.CREATE, kind, namespace, body["metadata"]["name"], body))
 
     async def patch(

@@ -60,6 +60,7 @@ class ApiServer:
     read. `written_events` come from the operator. Objects without a namespace are stored under an empty one.
     `injected` is what a mutating webhook adds to each new Pod: the name of a list in the Pod's spec, and the entry.
     `policy_until` is the end of a policy that rejects the operator's updates of the EtcdCluster's status.
+    `memory_limit` is the default and the maximum of a LimitRange.
     """
 
     now: datetime
@@ -69,6 +70,7 @@ class ApiServer:
     written_events: tuple[Json, ...] = ()
     injected: tuple[tuple[str, Json], ...] = ()
     policy_until: datetime | None = None
+    memory_limit: str | None = None
     _creations: dict[Key, int] = field(default_factory=dict)
 
     @property
@@ -104,6 +106,13 @@ class ApiServer:
             found = [body for body in found if _at(body, path) == value]
         return found
 
+    def admit(self, kind: Kind, namespace: str, body: Json) -> Json:
+        """Return a new object with the defaults of the LimitRange, as a dry run does. Raises Refused."""
+        if kind is Kind.POD and self.memory_limit is not None:
+            body = _within(body, self.memory_limit)
+        self._require_room(kind, namespace, body["metadata"]["name"])
+        return body
+
     def create(self, kind: Kind, namespace: str, body: Json) -> Json:
         """Store a new object. Raises AlreadyExists, and Refused if it exceeds the quota."""
         if kind is Kind.EVENT:
@@ -113,7 +122,7 @@ class ApiServer:
         key = (kind, namespace, name)
         if key in self.objects:
             raise AlreadyExists(f'{kind.value.plural} "{name}" already exists', code=409, reason="AlreadyExists")
-        self._require_room(kind, namespace, name)
+        body = self.admit(kind, namespace, body)
         self._creations[key] = self._creations.get(key, 0) + 1
         metadata = {
             **body["metadata"],
@@ -207,6 +216,18 @@ class ApiServer:
 def _uid(kind: Kind, name: str, number: int) -> str:
     """Return a readable UID. Those of EtcdClusters differ at the beginning, which is part of a Secret's name."""
     return f"{number}-etcdcluster-{name}" if kind is Kind.CLUSTER else f"{kind.value.kind.lower()}-{name}-{number}"
+
+
+def _within(pod: Json, limit: str) -> Json:
+    """Return the Pod with this memory limit if it has none. Raises Refused if it has a higher one."""
+    first, *others = pod["spec"]["containers"]
+    own = first["resources"].get("limits", {}).get("memory", limit)
+    if whole_number(own) > whole_number(limit):
+        raise Refused(f"maximum memory usage per Container is {limit}, but limit is {own}", code=403)
+    limited: Json = merged(
+        pod, {"spec": {"containers": [merged(first, {"resources": {"limits": {"memory": own}}}), *others]}}
+    )
+    return limited
 
 
 def _with_injected(spec: Json, injected: tuple[tuple[str, Json], ...]) -> Json:

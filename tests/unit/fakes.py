@@ -42,6 +42,7 @@ class FakeKube:
     `objects` has the bodies by kind, namespace ("" if there is none) and name. `calls` has all calls, such as
     ("create", "Pod", "orders-bbbbb"), and `graces` the `grace_seconds` of each deletion. `faults` has the errors that
     calls raise, by the same keys as in `calls`; None matches anything. `before` is awaited before each call.
+    `admit` changes or rejects each new object.
     """
 
     objects: dict[Key, Json] = field(default_factory=dict)
@@ -49,6 +50,7 @@ class FakeKube:
     faults: dict[tuple[str | None, str | None, str | None], KubeError] = field(default_factory=dict)
     graces: list[int | None] = field(default_factory=list)
     before: Callable[[str, str, str], Awaitable[None]] | None = None
+    admit: Callable[[Json], Json] = deepcopy
     _versions: itertools.count[int] = field(default_factory=lambda: itertools.count(100))
 
     def put(self, kind: Kind, body: Json) -> Json:
@@ -63,7 +65,7 @@ class FakeKube:
     @property
     def writes(self) -> list[tuple[str, str, str]]:
         """All calls that write, in order."""
-        return [call for call in self.calls if call[0] not in {"get", "list"}]
+        return [call for call in self.calls if call[0] not in {"get", "list", "dry run"}]
 
     def named(self, kind: Kind) -> set[str]:
         """Return the names of all objects of one kind."""
@@ -89,16 +91,17 @@ class FakeKube:
             and all(_field(body, path) == value for path, value in _pairs(fields))
         ][:limit]
 
-    async def create(self, kind: Kind, namespace: str, body: Json) -> Json:
+    async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
         """See `Kube.create`."""
         name = body["metadata"]["name"]
-        await self._called("create", kind, name)
+        await self._called("dry run" if dry_run else "create", kind, name)
+        body = self.admit(body)
         if (kind, namespace, name) in self.objects:
             raise AlreadyExists(f'{kind.value.plural} "{name}" already exists', code=409, reason="AlreadyExists")
         fresh = apply_merge_patch(
             body, {"metadata": {"namespace": namespace, "creationTimestamp": "2026-11-22T12:00:00Z"}}
         )
-        return deepcopy(self.put(kind, fresh))
+        return deepcopy(fresh if dry_run else self.put(kind, fresh))
 
     async def patch(
         self, kind: Kind, namespace: str, name: str, patch: Json, *, precondition: Precondition, status: bool = False

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
@@ -9,9 +10,10 @@ from etcd_operator.etcd.quorum import quorum
 from etcd_operator.plan.facts.placement import leadership_target
 from etcd_operator.plan.facts.restarts import next_restart, not_ready_reason, quorum_remains
 from etcd_operator.plan.graceful_stop import LONG_TRAFFIC_STOP_DELAY, stop_traffic, transfer_leadership, wait_for_stop
-from etcd_operator.plan.model import Delete
+from etcd_operator.plan.model import Delete, Patch
 from etcd_operator.plan.state import act, wait
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.pod import Restart, member_pod
 
 if TYPE_CHECKING:
     from etcd_operator.observation import Pod
@@ -35,7 +37,20 @@ def restart_next(state: ClusterState) -> Plan | None:
         return _awaiting(state, following)
     if not quorum_remains(membership, member):
         return wait(state, _ACTION, f"{member} doesn't restart yet ({following.message}): {_numbers(membership)}")
-    return _in_turn(state, membership, following)
+    plan = _in_turn(state, membership, following)
+    return plan and _with_dry_run(state, member, plan)
+
+
+def _with_dry_run(state: ClusterState, member: str, plan: Plan) -> Plan:
+    """Return the plan in which the member loses its clients or its Pod only if its next Pod will be admitted."""
+    match plan.steps:
+        case (Patch() | Delete() as step,):
+            spec = state.spec_of(member)
+            pod = member_pod(state.identity, spec, member, start=Restart(), start_check=state.start_check)
+            # After a step that succeeds, the next reconcile follows at once. A rejection may last for days.
+            return replace(plan, steps=(replace(step, successor=pod),), requeue_after=1.0)
+        case _:
+            return plan
 
 
 def _in_turn(state: ClusterState, membership: Membership, following: NextRestart) -> Plan | None:

@@ -124,3 +124,11 @@ def test_all_values_for_pods_reach_the_deployment(chart: Programs) -> None:
     assert template["metadata"]["labels"]["team"] == "storage"
     assert template["metadata"]["annotations"] == {"note": "a"}
     assert "ServiceAccount" not in {manifest["kind"] for manifest in manifests}
+
+
+def test_the_operator_has_no_fixed_user_unless_one_is_set(chart):
+    def context(*values):
+        return one(chart.template(*values), "Deployment")["spec"]["template"]["spec"]["securityContext"]
+
+    assert context() == {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
+    assert context("--set", "podSecurityContext.runAsUser=1000700000") == context() | {"runAsUser": 1000700000}

@@ -178,7 +178,7 @@ def test_pods_without_these_security_settings_are_rejected(kubernetes: Programs,
         kubernetes.server.request("POST", _restricted(kubernetes.server), pod)
 
 
-def test_the_operator_runs_as_user_65532_with_a_read_only_root_filesystem(kubernetes: Programs) -> None:
+def test_the_operator_runs_without_root_and_with_a_read_only_root_filesystem(kubernetes: Programs) -> None:
     spec = _pod(kubernetes)["spec"]
-    assert spec["securityContext"]["runAsUser"] == spec["securityContext"]["runAsGroup"] == 65532
+    assert spec["securityContext"]["runAsNonRoot"]
     assert all(container["securityContext"]["readOnlyRootFilesystem"] for container in spec["containers"])

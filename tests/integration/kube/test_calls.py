@@ -208,3 +208,13 @@ async def test_every_request_is_reported_with_its_status_code(connection: Connec
     with pytest.raises(NotFound):
         await connection.kube.get(Kind.SECRET, namespace, "orders-client")
     assert connection.calls == [("create", "secrets", 201), ("delete", "secrets", 200), ("get", "secrets", 404)]
+
+
+async def test_a_dry_run_stores_nothing_and_checks_the_object_before_its_name(kube, namespace):
+    assert (await kube.create(Kind.SECRET, namespace, a_secret(), dry_run=True))["type"] == "Opaque"
+    assert await kube.list(Kind.SECRET, namespace) == []
+    await kube.create(Kind.SECRET, namespace, a_secret())
+    with pytest.raises(AlreadyExists):
+        await kube.create(Kind.SECRET, namespace, a_secret(), dry_run=True)
+    with pytest.raises(Refused):
+        await kube.create(Kind.SECRET, namespace, a_secret(team="not a label"), dry_run=True)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 DEFINITION = yaml.safe_load((ROOT / "crds" / "etcdcluster.yaml").read_text())
 SCHEMA = DEFINITION["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]
 REFERENCE = (ROOT / "docs" / "reference" / "etcdcluster.md").read_text()
-DESCRIBED_BY_KUBERNETES = {"pod.affinity"}
+DESCRIBED_BY_KUBERNETES = {"pod.affinity", "pod.securityContext"}
 """Objects whose fields the reference doesn't repeat."""
 
 

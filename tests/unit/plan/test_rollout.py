@@ -111,7 +111,7 @@ def test_after_the_traffic_stop_the_pod_is_deleted_and_the_reason_names_the_chan
     observed = having(CHANGED, without_traffic(A))
     plan = restart_plan(observed)
     assert plan.steps == (Delete(Kind.POD, observed.pods[A].meta, f"{A} restarts: resources changed"),)
-    assert (plan.action, plan.requeue_after) == ("RollingRestart", REQUEUE_SOON)
+    assert (plan.action, plan.requeue_after) == ("RollingRestart", 1.0)
 
 
 def test_a_member_gets_no_traffic_between_the_traffic_stop_and_its_restart() -> None:

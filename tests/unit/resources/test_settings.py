@@ -28,6 +28,7 @@ CHANGES: dict[str, dict[str, Any]] = {
     "pod.tolerations": {"pod": {"tolerations": [{"key": "dedicated", "operator": "Exists"}]}},
     "pod.topologySpreadConstraints": {"pod": {"topologySpreadConstraints": []}},
     "pod.priorityClassName": {"pod": {"priorityClassName": "high"}},
+    "pod.securityContext": {"pod": {"securityContext": {"runAsUser": 5000}}},
     "etcd.quota": {"etcd": {"quota": "4Gi"}},
     "etcd.autoCompaction.mode": {"etcd": {"autoCompaction": {"mode": "Revision"}}},
     "etcd.autoCompaction.retention": {"etcd": {"autoCompaction": {"mode": "Periodic", "retention": "9h"}}},
