@@ -457,6 +457,19 @@ spec:
                     self.etcd.autoCompaction.retention.matches('^[1-9][0-9]{0,17}$')
                   fieldPath: .etcd.autoCompaction.retention
                   message: in mode Revision, set how many revisions etcd keeps, in quotes, such as "10000"
+                - rule: >-
+                    !has(self.image.tag) || self.image.tag.find('3\\.[0-9]+\\.[0-9]+') in ['', self.version] ||
+                    !self.image.tag.matches('^([a-z-]*)3\\.[0-9]+\\.[0-9]+')
+                  fieldPath: .image.tag
+                  message: "this tag names another etcd than spec.version: change both together"
+                - rule: >-
+                    self.version == oldSelf.version ||
+                    (has(self.image.digest) ? !has(oldSelf.image.digest) || self.image.digest != oldSelf.image.digest :
+                    !has(self.image.tag) || !has(oldSelf.image.tag) || self.image.tag != oldSelf.image.tag)
+                  fieldPath: .image
+                  message: >-
+                    image.tag or image.digest still names the image of the previous version: change it together with
+                    spec.version, or remove it
                 # Tests compare these lists with etcd_operator/etcd/versions.py. Flags that the operator sets itself, such as
                 # experimental-enable-v2v3, are handled by the rules at extraArgs.
                 - rule: >-
@@ -579,7 +592,7 @@ spec:
                         fault tolerance, and more than seven members slow down writes; 3 members tolerate the loss of
                         one, 5 the loss of two
                 version:
-                  description: The full version of etcd. The image tag is "v" and this version.
+                  description: The full version of etcd. By default, the image tag is "v" and this version.
                   type: string
                   maxLength: 16
                   x-kubernetes-validations:
@@ -601,7 +614,7 @@ spec:
                   default: {}
                   properties:
                     repository:
-                      description: The image without its tag, which is "v" and spec.version.
+                      description: The image without its tag and digest.
                       type: string
                       default: gcr.io/etcd-development/etcd
                       maxLength: 255
@@ -609,13 +622,27 @@ spec:
                         - rule: "!self.contains('@') && !self.matches(':[^/]*$')"
                           message: >-
                             use the repository without tag and digest, such as gcr.io/etcd-development/etcd: the tag
-                            is made from spec.version
+                            is made from spec.version, unless you set image.tag or image.digest
                         - rule: >-
                             self.contains('@') || self.matches(':[^/]*$') ||
                             self.matches('^([a-zA-Z0-9.-]+(:[0-9]+)?/)?[a-z0-9]+([._-]+[a-z0-9]+)*(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$')
                           message: >-
                             this is not the name of an image repository: use the form registry/path in lower case,
                             without scheme, such as gcr.io/etcd-development/etcd
+                    tag:
+                      description: The tag of an image with the etcd of spec.version. Defaults to "v" and spec.version.
+                      type: string
+                      maxLength: 128
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[A-Za-z0-9_][A-Za-z0-9_.-]*$')
+                          message: use only the tag, such as v3.6.16-hardened; a digest belongs in image.digest
+                    digest:
+                      description: The digest of an image with the etcd of spec.version. Nodes then ignore the tag.
+                      type: string
+                      maxLength: 135
+                      x-kubernetes-validations:
+                        - rule: self.matches('^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$')
+                          message: use "sha256:" and 64 hexadecimal digits in lower case, without "@"
                     pullPolicy:
                       description: When the node pulls the image.
                       type: string
@@ -1277,6 +1304,16 @@ spec:
                 clientSecret: {type: string, description: The Secret with what an application needs to connect.}
                 whenDeleted: {type: string, description: What happens to the volumes if the EtcdCluster is deleted.}
                 largestVolume: {type: string, description: The size of the largest volume of a member.}
+                pinnedImages:
+                  description: The image.tag and image.digest of each version of etcd that is in use.
+                  type: array
+                  items:
+                    type: object
+                    required: [version]
+                    properties:
+                      version: {type: string}
+                      tag: {type: string}
+                      digest: {type: string}
                 sizing:
                   description: What the automatic quota and the Pods of backups depend on. Don't edit it.
                   type: object

@@ -204,6 +204,12 @@ class MembershipRecord:
         return frozenset((*self.all_members, *(each.member for each in self.pending_cleanup)))
 
     @property
+    def versions(self) -> frozenset[str]:
+        """The versions of etcd that Pods may be created with, also by an EtcdRestore."""
+        own = (self.target_version, self.previous_version, *(each.version for each in self.replaced))
+        return frozenset(filter(None, (*own, *(() if self.in_place is None else self.in_place.other.versions))))
+
+    @property
     def is_fenced(self) -> bool:
         """Whether a restore in place keeps the old members from running."""
         return self.in_place is not None and self.in_place.phase is not InPlacePhase.PREPARING

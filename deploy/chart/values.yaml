@@ -3,6 +3,8 @@ image:
   repository: ghcr.io/etcd-operator/etcd-operator
   # The tag. Defaults to the chart's appVersion.
   tag: ""
+  # A digest such as sha256:…. Nodes then ignore the tag.
+  digest: ""
   # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
 

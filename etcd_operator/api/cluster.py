@@ -10,6 +10,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Self
 
 from etcd_operator.api.backup import BackupSettings
+from etcd_operator.api.pin import Pin
 from etcd_operator.api.sizing import Sizing
 from etcd_operator.api.times import duration
 
@@ -51,7 +52,7 @@ class WhenScaled(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Image:
-    """The image of etcd. Its tag is always `v<spec.version>`."""
+    """The image of etcd. Its tag and digest depend on the version: see `ClusterSpec.pin`."""
 
     repository: str
     pull_policy: str
@@ -201,7 +202,7 @@ class Bootstrap:
 
 @dataclass(frozen=True, slots=True)
 class ClusterSpec:
-    """The spec of an EtcdCluster. `sizing` comes from its status."""
+    """The spec of an EtcdCluster. `sizing`, and the `pins` of other versions, come from its status."""
 
     replicas: int
     version: str
@@ -217,6 +218,12 @@ class ClusterSpec:
     backup: BackupSettings | None = None
     bootstrap: Bootstrap = Bootstrap()
     sizing: Sizing = field(default_factory=Sizing)
+    pins: tuple[Pin, ...] = ()
+
+    @property
+    def pin(self) -> Pin:
+        """The tag and the digest for `version`."""
+        return next((pin for pin in self.pins if pin.version == self.version), Pin(self.version))
 
     @classmethod
     def parse(cls, spec: Json) -> Self:
@@ -225,7 +232,7 @@ class ClusterSpec:
         Raises KeyError or ValueError if a field is missing, which means that an older CRD is installed.
         """
         image, storage, pod, etcd, tls = (spec[key] for key in ("image", "storage", "pod", "etcd", "tls"))
-        spread = pod.get("topologySpreadConstraints")
+        spread, pin = pod.get("topologySpreadConstraints"), Pin.parse(spec["version"], image)
         return cls(
             replicas=spec["replicas"],
             version=spec["version"],
@@ -267,6 +274,7 @@ class ClusterSpec:
             paused=spec["paused"],
             backup=BackupSettings.parse(spec["backup"]) if "backup" in spec else None,
             bootstrap=Bootstrap.parse(spec.get("bootstrap", {})),
+            pins=(pin,) if pin.is_set else (),
         )
 
 

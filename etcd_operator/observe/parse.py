@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.cluster import ClusterSpec, Json
+from etcd_operator.api.pin import Pin
 from etcd_operator.api.sizing import Sizing
 from etcd_operator.api.times import duration
 from etcd_operator.format1 import read as format1
@@ -64,12 +65,14 @@ def cluster(body: Json) -> Cluster:
     status = body.get("status", {})
     record = read_record(format1.record(status))
     spec = ClusterSpec.parse(format1.spec(body["spec"]))
+    saved = (Pin.parse(each["version"], each) for each in status.get("pinnedImages", ()))
+    pins = (*(pin for pin in saved if pin.version in record.versions - {spec.version}), *spec.pins)
     nodes = {member["name"]: member["node"] for member in status.get("members", ()) if "node" in member}
     return Cluster(
         meta=meta(body),
         namespace=body["metadata"]["namespace"],
         generation=body["metadata"]["generation"],
-        spec=replace(spec, sizing=Sizing.parse(status.get("sizing", {}))),
+        spec=replace(spec, sizing=Sizing.parse(status.get("sizing", {})), pins=pins),
         record=record,
         status=status,
         last_nodes=dict(record.abandoned) | nodes,

@@ -11,6 +11,7 @@ from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import may_remove_dead, needed_to_add, quorum
 from etcd_operator.observation import Cause, Unauthorized, Unknown
 from etcd_operator.plan.facts.credentials import may_bootstrap, unusable_cas
+from etcd_operator.plan.facts.images import wrong_images
 from etcd_operator.plan.facts.loss import loss
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
 from etcd_operator.plan.facts.restarts import all_fail, not_ready_reason, too_large_database
@@ -93,6 +94,7 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
         yield from _of_alarms(state)
     yield from _of_quorum(state, membership)
     yield from _of_version(state, membership)
+    yield from wrong_images(state, membership).values()
     yield from _of_volumes(state)
     yield from _of_quota(state, membership)
     if isinstance(state.observed.nodes, Unknown):

@@ -12,7 +12,7 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.model import Plan
 from etcd_operator.resources.names import SUFFIX_ALPHABET, SUFFIX_LENGTH, Identity, member_name, member_of, peer_url
 from etcd_operator.resources.pod import tag
-from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since, made_of
+from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since, made_of, pin_of
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import ClusterSpec
@@ -99,7 +99,7 @@ class ClusterState:
         if (key := (pod.member, annotation)) not in self._changes:
             self._changes[key] = changed_since(annotation, self.spec_of(pod.member))
         changed = self._changes[key]
-        exchanged = pod.edited and tag(pod.image) not in {"", f"v{made_of(annotation)}"}
+        exchanged = pod.edited and tag(pod.image) not in ("", pin_of(annotation).tag or f"v{made_of(annotation)}")
         return changed or (("the image of the Pod",) if exchanged else ())
 
     @cached_property

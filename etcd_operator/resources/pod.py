@@ -84,7 +84,8 @@ def start_command(member: str) -> str:
 
 def image(spec: ClusterSpec) -> str:
     """Return the image of etcd for the version in `spec`."""
-    return f"{spec.image.repository}:v{spec.version}"
+    pin = spec.pin
+    return f"{spec.image.repository}:{pin.tag or f'v{spec.version}'}" + (f"@{pin.digest}" if pin.digest else "")
 
 
 def tag(reference: str) -> str:

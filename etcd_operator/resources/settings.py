@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api import GROUP
 from etcd_operator.api.cluster import TLS, ClientTLS, EtcdSettings, Image, PeerTLS, PodSettings
+from etcd_operator.api.pin import Pin
 from etcd_operator.resources.tuning import AUTO, LARGEST_QUOTA, imposed_limit, too_small_for_quota, volume
 
 if TYPE_CHECKING:
@@ -52,6 +53,12 @@ def made_of(annotation: str) -> str | None:
     return version if isinstance(version, str) else None
 
 
+def pin_of(annotation: str) -> Pin:
+    """Return the version, the tag and the digest with which the Pod with this annotation was created."""
+    settings = _read(annotation)
+    return Pin(made_of(annotation) or "", settings.get("image.tag"), settings.get("image.digest"))
+
+
 def _defaults(spec: ClusterSpec) -> Json:
     """Return the settings of a manifest that sets nothing but the version, the image's name and the volume.
 
@@ -64,6 +71,7 @@ def _defaults(spec: ClusterSpec) -> Json:
         pod=PodSettings({}, {}, {}, None, (), None, None),
         etcd=EtcdSettings(AUTO, "Periodic", None, None, None, None, {}),
         tls=TLS(ClientTLS.MUTUAL, PeerTLS.MUTUAL),
+        pins=(),
     )
     return _settings(plain)
 
@@ -83,7 +91,8 @@ def _settings(spec: ClusterSpec) -> Json:
     of_parts = {
         _path(name, field.name): getattr(part, field.name) for name, part in parts.items() for field in fields(part)
     }
-    known = {"version": spec.version, "resources": spec.resources, **of_parts}
+    pinned = {"image.tag": spec.pin.tag, "image.digest": spec.pin.digest}
+    known = {"version": spec.version, "resources": spec.resources, **pinned, **of_parts}
     settings: Json = json.loads(json.dumps(known, default=asdict))
     if spec.etcd.quota == AUTO:
         settings["etcd.quota"] = f"{AUTO} on {min(volume(spec), 2 * LARGEST_QUOTA)}"

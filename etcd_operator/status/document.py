@@ -68,6 +68,7 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "clientSecret": identity.client_secret,
         "whenDeleted": _when_deleted(observed),
         "largestVolume": quantity(max(volumes)) if (volumes := _volumes(observed, record)) else None,
+        "pinnedImages": [pin.to_json() for pin in cluster.spec.pins] or None,
         "sizing": cluster.spec.sizing.to_json(),
         "defaultedSettings": _defaulted_settings(observed, record),
         "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(observed)] or None,

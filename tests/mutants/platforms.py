@@ -36,6 +36,18 @@ ALL = (
         ("a slow dry run counts only for a while", " and started - self._slow[1] < SLOW_RESULT_LASTS", ""),
     ),
     *mutations(
+        "api/cluster.py",
+        ("a tag or digest counts only for its version", " if pin.version == self.version)", ")"),
+    ),
+    *mutations(
+        "plan/facts/images.py",
+        ("an image with another version than its Pod is noticed", "!= pin.version:", "is None:"),
+    ),
+    *mutations(
+        "plan/facts/restarts.py",
+        ("an image with another version reaches only one member", " if name in wrong}", " if wrong}"),
+    ),
+    *mutations(
         "act/admission.py",
         (
             "a Pod has no user only if a dry run shows that it gets one",

@@ -106,13 +106,13 @@ STATE = mutations(
     ("an image that a webhook set at creation is no change", "exchanged = pod.edited and tag", "exchanged = tag"),
     (
         "a Pod with an image of another version is outdated",
-        'tag(pod.image) not in {"", f"v{made_of(annotation)}"}',
-        'tag(pod.image) in {f"v{made_of(annotation)}"}',
+        'tag(pod.image) not in ("", ',
+        "tag(pod.image) in (None, ",
     ),
     (
         "an image without a tag is no other version",
-        'tag(pod.image) not in {"", f"v{made_of(annotation)}"}',
-        'tag(pod.image) not in {f"v{made_of(annotation)}"}',
+        'tag(pod.image) not in ("", ',
+        "tag(pod.image) not in (None, ",
     ),
     ("a name in use is not reused", "            if name not in used:\n", "            if name:\n"),
     ("two new members have different names", "            used.add(name)\n", ""),

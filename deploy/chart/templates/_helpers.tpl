@@ -15,6 +15,7 @@
 
 {{- define "etcd-operator.image" -}}
 {{- printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) -}}
+{{- with .Values.image.digest }}@{{ . }}{{ end -}}
 {{- end -}}
 
 {{/* Labels that never change, as selectors need them. */}}

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import may_stop, quorum
 from etcd_operator.observation import Cause
+from etcd_operator.plan.facts.images import wrong_images
 from etcd_operator.plan.facts.loss import claim_terminating, loss, node_outage
 from etcd_operator.resources.tuning import tuning
 
@@ -102,6 +103,8 @@ def next_restart(state: ClusterState, membership: Membership) -> NextRestart | N
         # On a lost node, deleting a Pod stops nothing.
         and (pod.meta.deleting or node_outage(state, name) is None)
     }
+    if changed and (wrong := wrong_images(state, membership)):
+        changed = {name: names for name, names in changed.items() if name in wrong}
     if not changed:
         return None
     member = min(changed, key=lambda name: _turn(state, membership, name))

@@ -109,6 +109,11 @@ REFUSED = [
     ({"storage": {"size": "2Gi"}, "etcd": {"quota": "2Gi"}}, "the volume must be larger than etcd's quota"),
     ({"storage": {"size": "8Gi"}, "etcd": {"quota": "8Gi"}}, "use at least twice the quota, a smaller quota, or"),
     ({"storage": {"size": "31Mi"}}, "the smallest database: use 1Gi or more"),
+    ({"image": {"tag": "v3.7.3-fips"}}, "this tag names another etcd than spec.version: change both together"),
+    ({"image": {"tag": "3.6.1"}}, "this tag names another etcd than spec.version: change both together"),
+    ({"image": {"tag": "v1@sha256:0"}}, "use only the tag, such as v3.6.16-hardened"),
+    ({"image": {"digest": "a" * 64}}, 'use "sha256:" and 64 hexadecimal digits'),
+    ({"pod": {"securityContext": {"runAsUser": 0}}}, "user 0 is root: use another runAsUser"),
     ({"storage": {"size": "256Mi"}}, "a member crashes when its volume is full: use 1Gi or more"),
     ({"storage": {"size": 2**30 - 1}}, "a member crashes when its volume is full: use 1Gi or more"),
     ({"storage": {"size": "2815Mi"}, "etcd": {"quota": "2Gi"}}, "etcd's log needs at least 768Mi beside the quota"),
@@ -172,7 +177,7 @@ REFUSED = [
 
 UNKNOWN_FIELDS = [
     ({"replica": 3}, 'unknown field "spec.replica"'),
-    ({"image": {"tag": "v3.6.16"}}, 'unknown field "spec.image.tag"'),
+    ({"image": {"name": "etcd"}}, 'unknown field "spec.image.name"'),
     ({"recovery": {"after": "5m"}}, 'unknown field "spec.recovery.after"'),
     ({"storage": {"class": "fast"}}, 'unknown field "spec.storage.class"'),
     ({"resources": {"requests": {"memroy": "1Gi"}}}, 'unknown field "spec.resources.requests.memroy"'),

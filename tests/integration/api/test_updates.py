@@ -209,3 +209,22 @@ def test_the_minimum_for_new_volumes_leaves_existing_clusters_editable(clusters,
     name = clusters.bootstrapped()
     assert clusters.patch(name, {"spec": small | {"replicas": 5}})["spec"]["replicas"] == 5
     assert clusters.patch(name, {"spec": {"paused": True}})["spec"]["paused"]
+
+
+OLD_DIGEST, NEW_DIGEST = f"sha256:{'a' * 64}", f"sha256:{'b' * 64}"
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ({"digest": OLD_DIGEST}, {"digest": NEW_DIGEST}),
+        ({"digest": OLD_DIGEST}, {"digest": None}),
+        ({"tag": "3.6.16-r1", "digest": OLD_DIGEST}, {"tag": "3.7.3-r1", "digest": NEW_DIGEST}),
+        ({"tag": "build-1.13.2.7"}, {"tag": "build-1.13.2.8"}),
+    ],
+)
+def test_a_tag_or_digest_must_change_together_with_the_version(clusters, before, after):
+    name = clusters.name_of(clusters.create(cluster({"image": before})))
+    with pytest.raises(RefusedError, match="still names the image of the previous version"):
+        clusters.patch(name, {"spec": {"version": "3.7.3"}})
+    assert clusters.patch(name, {"spec": {"version": "3.7.3", "image": after}})["spec"]["version"] == "3.7.3"

@@ -84,6 +84,8 @@ ACCEPTED = [
     {"storage": {"size": 8589934592, "storageClassName": "fast", "whenDeleted": "Delete"}},
     {"storage": {"size": "2816Mi"}, "etcd": {"quota": "2Gi"}},
     {"storage": {"size": "1Gi"}},
+    {"image": {"tag": "v3.6.16-fips", "digest": f"sha256:{'0' * 64}"}},
+    {"pod": {"securityContext": {"runAsUser": 1000700000, "seLinuxOptions": {"level": "s0:c26,c5"}}}},
     *({"storage": {"resize": way}} for way in Resize),
     {"etcd": {"quota": "auto"}},
     {"etcd": {"autoCompaction": {"mode": "Revision"}}},

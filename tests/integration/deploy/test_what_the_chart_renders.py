@@ -132,3 +132,10 @@ def test_the_operator_has_no_fixed_user_unless_one_is_set(chart):
 
     assert context() == {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
     assert context("--set", "podSecurityContext.runAsUser=1000700000") == context() | {"runAsUser": 1000700000}
+
+
+def test_a_digest_pins_the_operator_and_the_start_check(chart):
+    digest = f"sha256:{'a' * 64}"
+    operator = container(chart.template("--set", f"image.tag=edge,image.digest={digest}"))
+    assert operator["image"].endswith(f":edge@{digest}")
+    assert f"--start-check-image={operator['image']}" in operator["args"]

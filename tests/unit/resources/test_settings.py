@@ -18,6 +18,8 @@ SPEC = a_spec()
 CHANGES: dict[str, dict[str, Any]] = {
     "version": {"version": "3.6.15"},
     "image.repository": {"image": {"repository": "example.com/other"}},
+    "image.tag": {"image": {"tag": "fips"}},
+    "image.digest": {"image": {"digest": f"sha256:{64 * 'a'}"}},
     "image.pullPolicy": {"image": {"pullPolicy": "Always"}},
     "image.pullSecrets": {"image": {"pullSecrets": [{"name": "theirs"}]}},
     "resources": {"resources": {"requests": {"cpu": "1"}}},
