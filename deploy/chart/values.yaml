@@ -5,7 +5,7 @@ image:
   tag: ""
   # A digest such as sha256:…. Nodes then ignore the tag.
   digest: ""
-  # Always, IfNotPresent or Never.
+  # Always, IfNotPresent or Never. It also applies to the start check, and to the Pods of backups and restores.
   pullPolicy: IfNotPresent
 
 # Secrets with the credentials of the image's registry, as a list of {name: …}. Member Pods need them as well, so create

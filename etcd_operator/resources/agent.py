@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from math import ceil
 from typing import TYPE_CHECKING
 
 from etcd_operator.resources.secret import CA_BUNDLE
@@ -22,6 +23,10 @@ LOST_NODE = [
     for taint in ("not-ready", "unreachable")
 ]
 """Tolerations."""
+
+_DISK = "ephemeral-storage"
+_LOGS_MEBIBYTES = 160
+"""For the containers' logs, and for the two files of 64 MB with which etcd's log starts."""
 
 _CA = "/etc/store-ca"
 _RESULT = "--result-file=/dev/termination-log"
@@ -92,6 +97,19 @@ def work_volume(storage_class_name: str | None, size: int) -> Json:
         "resources": {"requests": {"storage": str(size)}},
     }
     return {"name": "work", "ephemeral": {"volumeClaimTemplate": {"spec": claim}}}
+
+
+def with_work_space(container: Json, work: Json, size: int) -> Json:
+    """Return the Pod's main container with a request for `size` bytes if the volume `work` is on the node's disk.
+
+    The scheduler then finds a node with room. Autopilot evicts a Pod that uses more than it has requested. A request or
+    a limit of the user stays.
+    """
+    resources = container["resources"]
+    if "emptyDir" not in work or any(_DISK in part for part in resources.values()):
+        return container
+    requests = {**resources.get("requests", {}), _DISK: f"{ceil(size / 2**20) + _LOGS_MEBIBYTES}Mi"}
+    return {**container, "resources": {**resources, "requests": requests}}
 
 
 def store_volumes(store: StoreSpec) -> Iterator[Json]:

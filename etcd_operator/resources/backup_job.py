@@ -23,8 +23,10 @@ from etcd_operator.resources.agent import (
     agent_pod,
     container,
     store_volumes,
+    with_work_space,
     work_volume,
 )
+from etcd_operator.resources.from_members import annotations_of, labels_of, node_affinity_of
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import CLIENT_PORT, Identity, member_host
 from etcd_operator.resources.ownership import CLUSTER_UID
@@ -128,11 +130,19 @@ def backup_job(
             "activeDeadlineSeconds": int(settings.timeout.total_seconds()),
             "ttlSecondsAfterFinished": KEPT_AFTER_END,
             "podFailurePolicy": {"rules": [evicted, final, *others]},
-            "template": {"metadata": {"labels": labels}, "spec": _pod(observed, cluster, settings, store, agent)},
+            "template": {
+                "metadata": _about_pod(cluster.spec, labels),
+                "spec": _pod(observed, cluster, settings, store, agent),
+            },
         },
     }
     body["metadata"]["annotations"][SPEC_HASH] = spec_hash(body)
     return body
+
+
+def _about_pod(spec: ClusterSpec, labels: dict[str, str]) -> Json:
+    annotations = annotations_of(spec.pod)
+    return {"labels": labels_of(spec.pod) | labels, **({"annotations": annotations} if annotations else {})}
 
 
 def _pod(
@@ -151,18 +161,23 @@ def _pod(
         _serve(spec, settings),
         agent_of(CHECK, check, mounts=[work]),
     )
+    volumes = list(_volumes(identity, spec, settings, store))
+    space = _WORK_VOLUME_FACTOR * spec.sizing.database if observed.spec.restore_test else 0
     return {
         **agent_pod(spec.pod, store, (*spec.image.pull_secrets, *agent.pull_secrets)),
         "nodeSelector": spec.pod.node_selector,
         "tolerations": [*spec.pod.tolerations, *LOST_NODE],
         # Prefer nodes without members, which need their disks and CPUs.
-        "affinity": {"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [_apart(identity)]}},
+        "affinity": {
+            **node_affinity_of(spec.pod),
+            "podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [_apart(identity)]},
+        },
         "initContainers": [
             agent_of(SAVE, [*save, *recipients], mounts=[work, *_files(spec)]),
             *(test if observed.spec.restore_test else ()),
         ],
-        "containers": [agent_of(PRUNE, prune, mounts=[work])],
-        "volumes": list(_volumes(identity, spec, settings, store)),
+        "containers": [with_work_space(agent_of(PRUNE, prune, mounts=[work]), volumes[0], space)],
+        "volumes": volumes,
     }
 
 

@@ -46,6 +46,7 @@ __all__ = [
     "member_pod",
     "start_command",
     "tag",
+    "users_entries",
 ]
 
 ETCD_CONTAINER, VERSION_CONTAINER, START_CHECK_CONTAINER = "etcd", "etcd-version", "start-check"
@@ -116,8 +117,8 @@ def member_pod(
 def _body(
     identity: Identity, spec: ClusterSpec, member: str, start: FirstStart | Restart, start_check: OperatorImage
 ) -> Json:
-    labels = {**_users(spec.pod.labels), **member_labels(identity, member)}
-    about = {**metadata(identity, member, labels), "annotations": _users(spec.pod.annotations)}
+    labels = {**users_entries(spec.pod.labels), **member_labels(identity, member)}
+    about = {**metadata(identity, member, labels), "annotations": users_entries(spec.pod.annotations)}
     return {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -126,7 +127,7 @@ def _body(
     }
 
 
-def _users(entries: dict[str, str]) -> dict[str, str]:
+def users_entries(entries: dict[str, str]) -> dict[str, str]:
     """Return the user's labels or annotations for the Pod.
 
     Keys of the operator's own domain are dropped, because one of them routes traffic to the Pod. So are those by which

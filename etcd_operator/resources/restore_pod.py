@@ -15,8 +15,17 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.restored import REPLAY_ENVIRONMENT, replay_arguments, restore_arguments
 from etcd_operator.api import GROUP
-from etcd_operator.resources.agent import LOST_NODE, agent_container, agent_pod, container, store_volumes, work_volume
+from etcd_operator.resources.agent import (
+    LOST_NODE,
+    agent_container,
+    agent_pod,
+    container,
+    store_volumes,
+    with_work_space,
+    work_volume,
+)
 from etcd_operator.resources.flags import DATA_DIR
+from etcd_operator.resources.from_members import annotations_of, labels_of, node_affinity_of
 from etcd_operator.resources.names import METRICS_PORT, peer_url
 from etcd_operator.resources.ownership import cluster_labels, metadata
 from etcd_operator.resources.pod import ETCD, VOLUME_MOUNT, container_resources, image, placement
@@ -78,12 +87,13 @@ def find_pod(
     pod = {
         **agent_pod(spec.pod, store, agent.pull_secrets),
         "nodeSelector": spec.pod.node_selector,
+        "affinity": node_affinity_of(spec.pod),
         # Kubernetes uses the first toleration that matches.
         "tolerations": [*LOST_NODE, *spec.pod.tolerations],
         "containers": [find],
         "volumes": list(store_volumes(store)),
     }
-    return pod_body(identity, identity.restore_pod, pod)
+    return pod_body(identity, spec, identity.restore_pod, pod)
 
 
 def restore_pod(
@@ -106,7 +116,7 @@ def restore_pod(
         mounts.append({"name": "identity", "mountPath": _IDENTITY, "readOnly": True})
     download = agent_container(FETCH, fetch, store, agent, resources=_resources(spec), mounts=mounts)
     volumes = [
-        work_volume(settings.storage_class_name, restore.size + restore.size // 10),
+        work_volume(settings.storage_class_name, _work_bytes(restore)),
         *store_volumes(store),
         *([{"name": "identity", "secret": {"secretName": secret, "defaultMode": 0o440}}] if secret else []),
     ]
@@ -143,9 +153,13 @@ def replay_pod(
     save = agent_container(
         FETCH, ["save-copy", _WORK, _SNAPSHOT, "--timeout=24h"], None, agent, resources=resources, mounts=[_MOUNT]
     )
-    # The database grows while the log is replayed, and is then there a second time as a snapshot.
-    volumes = [work_volume(settings.storage_class_name, 3 * source.size), source_volume(source.claim)]
+    volumes = [work_volume(settings.storage_class_name, _work_bytes(restore)), source_volume(source.claim)]
     return _restoring(identity, spec, member, restore, None, agent, [_after_cleanup(copy), replay, save], volumes)
+
+
+def _work_bytes(restore: Restore) -> int:
+    """A volume's database grows while its log is replayed, and is then there a second time as a snapshot."""
+    return restore.size + restore.size // 10 if restore.volume is None else 3 * restore.volume.size
 
 
 def source_volume(claim: str) -> Json:
@@ -163,7 +177,7 @@ def _restoring(
     before: list[Json],
     volumes: list[Json],
 ) -> Json:
-    """Return the Pod that restores the snapshot which the containers `before` have written."""
+    """Return the Pod that restores the snapshot which the containers `before` have written to `volumes[0]`."""
     full = restore.size * 10 >= tuning(spec).quota * 9
     place = placement(identity, spec, ())
     pod = {
@@ -176,10 +190,10 @@ def _restoring(
             # A database that has almost reached its quota must shrink before etcd accepts large writes again.
             *([_etcdutl(DEFRAGMENT, spec, ("defrag", f"--data-dir={_RESTORED}"))] if full else []),
         ],
-        "containers": [_publish(spec, member, agent)],
+        "containers": [with_work_space(_publish(spec, member, agent), volumes[0], _work_bytes(restore))],
         "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": member}}, *volumes],
     }
-    return pod_body(identity, member, pod)
+    return pod_body(identity, spec, member, pod)
 
 
 def _after_cleanup(container: Json) -> Json:
@@ -228,14 +242,16 @@ def _resources(spec: ClusterSpec) -> Json:
     return {**resources, "limits": {**limits, "memory": _AGENT_MEMORY}}
 
 
-def pod_body(identity: Identity, name: str, pod: Json, *, label: str = "true") -> Json:
+def pod_body(identity: Identity, spec: ClusterSpec, name: str, pod: Json, *, label: str = "true") -> Json:
     """Return a Pod of a restore with the spec `pod`. `label` is the value of RESTORES."""
-    labels = {**cluster_labels(identity), RESTORES: label}
-    about = metadata(identity, name, labels)
-    spec_hash = hashlib.sha256(json.dumps(pod, sort_keys=True).encode()).hexdigest()[:16]
+    labels, annotations = labels_of(spec.pod), annotations_of(spec.pod)
+    about = metadata(identity, name, {**labels, **cluster_labels(identity), RESTORES: label})
+    # A label may switch off a sidecar that keeps the Pod from working.
+    hashed = [pod, labels, annotations] if labels or annotations else pod
+    spec_hash = hashlib.sha256(json.dumps(hashed, sort_keys=True).encode()).hexdigest()[:16]
     return {
         "apiVersion": "v1",
         "kind": "Pod",
-        "metadata": {**about, "annotations": {SPEC_HASH: spec_hash}},
+        "metadata": {**about, "annotations": {**annotations, SPEC_HASH: spec_hash}},
         "spec": pod,
     }

@@ -61,4 +61,4 @@ def _pod(identity: Identity, spec: ClusterSpec, name: str, agent: OperatorImage,
         "containers": [work],
         "volumes": [volume],
     }
-    return pod_body(identity, name, pod, label=OF_VOLUME)
+    return pod_body(identity, spec, name, pod, label=OF_VOLUME)

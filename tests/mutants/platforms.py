@@ -48,6 +48,10 @@ ALL = (
         ("an image with another version reaches only one member", " if name in wrong}", " if wrong}"),
     ),
     *mutations(
+        "resources/from_members.py",
+        ("the anti-affinity of members doesn't repel their backups", " if key not in repelled}", "}"),
+    ),
+    *mutations(
         "act/admission.py",
         (
             "a Pod has no user only if a dry run shows that it gets one",

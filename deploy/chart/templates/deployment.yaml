@@ -50,6 +50,7 @@ spec:
             - --log-level={{ .Values.log.level }}
             - --log-format={{ .Values.log.format }}
             - --start-check-image={{ include "etcd-operator.image" . }}
+            - --start-check-pull-policy={{ .Values.image.pullPolicy }}
             {{- range .Values.imagePullSecrets }}
             - --start-check-pull-secret={{ .name }}
             {{- end }}

@@ -22,6 +22,7 @@ from etcd_operator.resources.restore_pod import (
     FIND,
     REPLAY,
     RESTORE,
+    SPEC_HASH,
     find_pod,
     replay_pod,
     restore_pod,
@@ -130,7 +131,7 @@ def is_current(state: ClusterState, pod: RestorePod) -> bool:
 
 def is_built_from(pod: RestorePod, body: Json | None) -> bool:
     """Return whether the Pod was created with the spec in `body`."""
-    return body is not None and pod.spec_hash in body["metadata"]["annotations"].values()
+    return body is not None and pod.spec_hash == body["metadata"]["annotations"][SPEC_HASH]
 
 
 def restore_blockers(state: ClusterState) -> Iterator[Blocker]:

@@ -139,3 +139,7 @@ def test_a_digest_pins_the_operator_and_the_start_check(chart):
     operator = container(chart.template("--set", f"image.tag=edge,image.digest={digest}"))
     assert operator["image"].endswith(f":edge@{digest}")
     assert f"--start-check-image={operator['image']}" in operator["args"]
+
+
+def test_the_pull_policy_also_applies_to_the_pods_that_the_operator_creates(chart):
+    assert "--start-check-pull-policy=Never" in container(chart.template("--set", "image.pullPolicy=Never"))["args"]
