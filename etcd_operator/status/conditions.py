@@ -122,6 +122,9 @@ def _has_quorum(observed: Observation, plan: Plan, state: Health) -> _Finding:
 
 
 def _counted(state: Health) -> str:
+    if state.agreed and state.failure_tolerance < 0:
+        # A voter counts for the quorum before it serves clients, and also if the operator can't reach it.
+        return f"a quorum of the {state.voters} voters has confirmed a read, but not all of it responds to the operator"
     return f"{state.healthy} of {state.voters} voters healthy, quorum is {quorum(state.voters)}"
 
 
@@ -138,21 +141,23 @@ def _degraded(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.DEGRADED
     if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
-    if not observed.cluster.record.accepts_clients or plan.record.is_fenced:
+    if not plan.record.accepts_clients or plan.record.is_fenced:
         return _Finding(kind, FALSE, *_not_started(plan))
     if (rollback := plan.record.rolled_back) is not None:
         return _Finding(kind, TRUE, Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback))
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
-    found = degraded_reason(observed, state)
+    found = degraded_reason(observed, plan, state)
     if found is None:
-        return _Finding(kind, FALSE, Reason.ALL_HEALTHY, "every member is healthy")
+        return _Finding(kind, FALSE, Reason.ALL_HEALTHY, "every voter is healthy")
     return _Finding(kind, TRUE, *found)
 
 
-def degraded_reason(observed: Observation, state: Health) -> tuple[Reason, str] | None:
+def degraded_reason(observed: Observation, plan: Plan, state: Health) -> tuple[Reason, str] | None:
     """Return what is wrong with a cluster that has a quorum; None if nothing is."""
-    joining, asked = observed.cluster.record.joining, observed.cluster.spec.replicas
+    # A member that has just been promoted counts. One that has just been given up doesn't.
+    joining = {*observed.cluster.record.joining} - {*plan.record.voters}
+    asked = observed.cluster.spec.replicas
     unhealthy = [
         name for name, _ in members(observed) if name not in joining and member_phase(observed, name)[0] != "Healthy"
     ]

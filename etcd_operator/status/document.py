@@ -178,16 +178,16 @@ def _phase(observed: Observation, plan: Plan, state: Health) -> str:
         return " ".join((Phase.RESTORING, *(f"{percent}%" for percent in done)))
     if plan.record.rolled_back:
         return Phase.ROLLED_BACK
-    started = cluster.record.accepts_clients or plan.record.restore is not None
-    return _by_quorum(observed, state) if started else Phase.CREATING
+    started = plan.record.accepts_clients or plan.record.restore is not None
+    return _by_quorum(observed, plan, state) if started else Phase.CREATING
 
 
-def _by_quorum(observed: Observation, state: Health) -> Phase:
+def _by_quorum(observed: Observation, plan: Plan, state: Health) -> Phase:
     if state.has_quorum is None:
         return Phase.UNKNOWN
     if not state.has_quorum:
         return Phase.NO_QUORUM
-    return Phase.RUNNING if degraded_reason(observed, state) is None else Phase.DEGRADED
+    return Phase.RUNNING if degraded_reason(observed, plan, state) is None else Phase.DEGRADED
 
 
 def _plan(old: Json, plan: Plan, blocked: tuple[Blocker, ...], *, at: datetime) -> Json:

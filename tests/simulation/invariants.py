@@ -16,6 +16,7 @@
 | I15 | clients reach a restored cluster only once two members have its data, or the only one |
 | I16 | nothing is restored once clients have reached the cluster, unless an EtcdRestore asks for it |
 | I17 | claims of members that clients reach are marked, so that no later cluster with this name overlooks their data |
+| I18 | no condition contradicts its message or the rest of the status (conditions.py) |
 
 Besides, the operator touches no object that isn't its own, does nothing while paused, and uses no name twice. Clients
 reach only voters for which bootstrap is disabled, and are sent to other members before one stops. The budget counts a
@@ -57,6 +58,7 @@ from etcd_operator.startcheck.check import members_of
 from tests.simulation import storage
 from tests.simulation.actual_state import ActualState, actual_state, member_at
 from tests.simulation.changes import Add, Change, MoveLeader, Promote, Remove
+from tests.simulation.conditions import contradictions
 from tests.simulation.kube_client import Verb
 from tests.simulation.kubernetes import merged, secret_data
 from tests.simulation.lineage import owed, writes_in
@@ -96,6 +98,9 @@ def check_call(world: World, call: Call | Change, *, late: bool) -> None:
         return
     if not succeeds(world, call):
         return
+    if call.kind is Kind.CLUSTER and call.status:
+        found = list(contradictions(merged(world.status, call.body["status"])))
+        require(world, not found, f"I18: {found}")
     if call.kind is Kind.EVENT or call.status:
         _contains_no_secret(world, call)
         return
