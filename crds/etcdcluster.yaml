@@ -1365,6 +1365,7 @@ spec:
                     message: {type: string}
                     reason: {type: string, description: "Deprecated: use message."}
                     since: {type: string, format: date-time}
+                    unchangedSince: {type: string, format: date-time, description: Since when action and message are the same.}
                     blocked:
                       description: Actions that are necessary but can't be done, with the reason.
                       type: array

@@ -1650,6 +1650,7 @@ spec:
                     message: {type: string}
                     reason: {type: string, description: "Deprecated: use message."}
                     since: {type: string, format: date-time}
+                    unchangedSince: {type: string, format: date-time, description: Since when action and message are the same.}
                     blocked:
                       description: Actions that are necessary but can't be done, with the reason.
                       type: array
@@ -2083,6 +2084,7 @@ spec:
             - --log-level=info
             - --log-format=json
             - --start-check-image=ghcr.io/etcd-operator/etcd-operator:0.2.0
+            - --start-check-pull-policy=IfNotPresent
           env:
             - name: POD_NAME
               valueFrom:

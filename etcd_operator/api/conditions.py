@@ -192,6 +192,7 @@ class BlockReason(Word):
         "NodesForbidden",
         "The operator isn't allowed to read nodes, so it can't tell whether one is lost.",
     )
+    STALLED = "Stalled", "The operator has waited far longer than usual, for example for a finalizer or the network."
     CONFLICTING_PLANS = "ConflictingPlans", "A bug: the operator has planned two changes that are only safe alone."
     REJECTED_BY_ETCD = "RejectedByEtcd", "etcd rejects a change."
     REJECTED_BY_KUBERNETES = "RejectedByKubernetes", "The API server or an admission policy rejects a change."

@@ -28,6 +28,7 @@ class Meta:
     owner: str | None
     deleting: bool
     ending: bool = False
+    finalizers: tuple[str, ...] = ()
 
 
 class Cause(StrEnum):

@@ -57,6 +57,7 @@ def meta(body: Json) -> Meta:
         owner=owner,
         deleting="deletionTimestamp" in raw,
         ending=raw.get("deletionGracePeriodSeconds") == 0,
+        finalizers=tuple(raw.get("finalizers") or ()),
     )
 
 

@@ -42,7 +42,8 @@ only at what was observed, and none relies on another one's step in the same pla
 
 With nothing else to do, keep_client_ca updates the copy of the client CA.
 
-check.py rejects a plan with a second disruption or a second change of the record.
+check.py rejects a plan with a second disruption or a second change of the record. stalls.py reports a plan that has
+waited for too long.
 """
 
 from __future__ import annotations
@@ -76,6 +77,7 @@ from etcd_operator.plan.rules.restore import (
 )
 from etcd_operator.plan.rules.retired import forget_abandoned, retire_volumes
 from etcd_operator.plan.rules.upgrades import set_version
+from etcd_operator.plan.stalls import with_stall
 from etcd_operator.plan.state import ClusterState
 
 if TYPE_CHECKING:
@@ -149,7 +151,7 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     """
     state = with_rollback(ClusterState(observed, start_check, entropy))
     decision = restore_in_place(state, _manage)
-    return _manage(state) if decision is None else checked(state, [decision])
+    return with_stall(observed, _manage(state) if decision is None else checked(state, [decision]))
 
 
 def _manage(state: ClusterState) -> Plan:

@@ -15,6 +15,7 @@ from etcd_operator.api.conditions import Phase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.stalls import unchanged_since
 from etcd_operator.record import record_status
 from etcd_operator.resources.names import Identity, cluster_endpoint
 from etcd_operator.resources.ownership import CLUSTER_UID, SERVING, TRUE
@@ -196,6 +197,7 @@ def _plan(old: Json, plan: Plan, blocked: tuple[Blocker, ...], *, at: datetime) 
         "action": str(plan.action),
         "message": plan.message,
         "since": old["since"] if same and "since" in old else timestamp(at),
+        "unchangedSince": timestamp(unchanged_since(old, plan, at)),
         "blocked": [_blocker(each) for each in blocked],
     }
 

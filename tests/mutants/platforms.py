@@ -52,6 +52,12 @@ ALL = (
         ("the anti-affinity of members doesn't repel their backups", " if key not in repelled}", "}"),
     ),
     *mutations(
+        "plan/stalls.py",
+        ("a cluster at rest is not stalled", " or plan.action in _NO_WAIT", ""),
+        ("the time of a wait starts again with its message", "if same and ", "if "),
+        ("a blocker with its own reason is not also a stall", "(plan.blocked and not causes) or ", ""),
+    ),
+    *mutations(
         "act/admission.py",
         (
             "a Pod has no user only if a dry run shows that it gets one",

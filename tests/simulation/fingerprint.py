@@ -34,6 +34,7 @@ _IGNORED = (
     "reason",
     "message",
     "since",
+    "unchangedSince",
     "at",
     "lastTransitionTime",
     "observedGeneration",

@@ -1,11 +1,13 @@
 """Scenarios in namespaces that limit Pods: the quota follows the limit, and no member stops for a rejected Pod."""
 
+from datetime import timedelta
+
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources import admitted
 from etcd_operator.resources.kinds import Kind
-from tests.simulation import events, outcomes, rollouts, triggers
+from tests.simulation import events, membership, outcomes, rollouts, triggers
 from tests.simulation.invariants import require
-from tests.simulation.scenario import Event, Scenario
+from tests.simulation.scenario import NAMESPACE, Event, Scenario
 
 _SERVING = triggers.receives_traffic(3)
 
@@ -43,7 +45,22 @@ def _nothing_stops(world):
     outcomes.same_pods(world)
 
 
+def _hold_claims(world):
+    for name in world.members:
+        world.server.patch(Kind.CLAIM, NAMESPACE, name, {"metadata": {"finalizers": ["example.com/keep"]}})
+
+
 ALL = (
+    Scenario(
+        "another controller's finalizer holds the claims of removed members",
+        outcomes.blocked(BlockReason.STALLED),
+        script=(
+            Event("the claims get a finalizer", _SERVING, _hold_claims),
+            membership.resized(1, when=triggers.settled),
+        ),
+        disturbed_after=2,
+        settle_time=timedelta(seconds=120),
+    ),
     Scenario("a LimitRange limits the memory of a new cluster", _quota(256), before=_limit_range),
     Scenario(
         "a LimitRange appears, and the members restart",

@@ -55,6 +55,8 @@ def test_an_unchanged_status_is_not_written_again(stage: Stage, *, answered: boo
     observed = an_observation(stage)
     observed = observed if answered else not_responding(observed)
     saved = status_of(observed)
+    if stage is not Stage.STABLE or not answered:  # a long wait is reported once
+        saved = status_of(replace(with_status(observed, saved), at=NOW + timedelta(hours=1)))
     later = replace(with_status(observed, saved), at=NOW + timedelta(hours=3))
     assert document.patch(saved, status_of(later)) == {}
 

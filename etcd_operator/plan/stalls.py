@@ -1,0 +1,117 @@
+"""Reports a wait that lasts far longer than usual, with what the operator has tried. It changes no step."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.observation import Unauthorized, Unknown
+from etcd_operator.plan.model import Blocker
+from etcd_operator.resources.names import CLIENT_PORT, METRICS_PORT, PEER_PORT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from etcd_operator.api.cluster import Json
+    from etcd_operator.observation import Claim, Cluster, Observation, Pod, RestorePod, Secret, Service
+    from etcd_operator.plan.model import Plan
+
+STALLED_AFTER = timedelta(minutes=2)
+"""For a cluster without data. Its waits usually take seconds."""
+
+WITH_CAUSE_AFTER = timedelta(minutes=1)
+"""The same if a cause is known that has nothing to do with the size of the data."""
+
+SLOWEST_COPY = 5 * 2**20
+"""Bytes per second. A restore, a learner and a starting member get the time that their data takes at this rate."""
+
+_NO_WAIT = frozenset({Action.STABLE, Action.PAUSED, Action.HIBERNATED, Action.WAIT_FOR_NODE})
+"""The user wants these, or their message says when they end."""
+
+_KUBERNETES_FINALIZERS = frozenset({"kubernetes.io/pvc-protection", "foregroundDeletion", "orphan"})
+
+
+def unchanged_since(saved: Json, plan: Plan, now: datetime) -> datetime:
+    """Return since when the saved `status.plan` has the action and the message of `plan`."""
+    same = (saved.get("action"), saved.get("message")) == (plan.action, plan.message)
+    return datetime.fromisoformat(saved["unchangedSince"]) if same and "unchangedSince" in saved else now
+
+
+def with_stall(observed: Observation, plan: Plan) -> Plan:
+    """Return `plan`, blocked if it has waited too long. Beside another blocker, only if there is more to say."""
+    if plan.steps or plan.record != observed.cluster.record or plan.action in _NO_WAIT:
+        return plan
+    since = unchanged_since(observed.cluster.status.get("plan", {}), plan, observed.at)
+    causes = [*_finalizers(observed), *_unreachable(observed)]
+    if (plan.blocked and not causes) or observed.at - since < (WITH_CAUSE_AFTER if causes else _usual(observed, plan)):
+        return plan
+    waits = [] if plan.action is Action.BLOCKED else [plan.message]
+    words = "; ".join((*waits, *(causes or _members(observed))))
+    stall = Blocker("continue", BlockReason.STALLED, f"no progress since {since:%Y-%m-%d %H:%M:%S} UTC: {words}")
+    return replace(plan, blocked=(*plan.blocked, stall))
+
+
+def _usual(observed: Observation, plan: Plan) -> timedelta:
+    spec = observed.cluster.spec
+    if plan.action is Action.WAIT_FOR_BACKUP and spec.backup is not None:
+        return STALLED_AFTER + spec.backup.timeout
+    return STALLED_AFTER + timedelta(seconds=max(spec.sizing.database, plan.record.restored_bytes) / SLOWEST_COPY)
+
+
+def _finalizers(observed: Observation) -> Iterator[str]:
+    """Yield the objects whose deletion waits for another controller."""
+    kinds: dict[str, Iterable[Cluster | Pod | RestorePod | Claim | Service | Secret]] = {
+        "EtcdCluster": (observed.cluster,),
+        "Pod": (*observed.pods.values(), *observed.restore_pods.values(), *observed.volume_pods.values()),
+        "PersistentVolumeClaim": observed.claims.values(),
+        "Service": observed.services.values(),
+        "Secret": observed.secrets.values(),
+    }
+    for kind, meta in ((kind, each.meta) for kind, objects in kinds.items() for each in objects):
+        if meta.deleting and (foreign := sorted(set(meta.finalizers) - _KUBERNETES_FINALIZERS)):
+            yield (
+                f"the deletion of {kind} {meta.name} waits for the finalizer {', '.join(foreign)}: repair its "
+                "controller, or remove it from metadata.finalizers"
+            )
+
+
+def _unreachable(observed: Observation) -> Iterator[str]:
+    """Yield the members that are ready for their kubelet, but don't respond to the operator."""
+    nodes = {} if isinstance(observed.nodes, Unknown) else observed.nodes
+    tried = [
+        f"{name} at {pod.ip} ({view.status.reason})"
+        for name, view in sorted(observed.etcd.views.items())
+        if isinstance(view.status, Unknown) and not isinstance(view.status, Unauthorized)
+        if (pod := observed.pods.get(name)) is not None and pod.etcd_ready and not pod.meta.deleting
+        if (node := nodes.get(pod.node or "")) is None or node.ready
+    ]
+    if tried:
+        yield (
+            f"Kubernetes reports etcd as ready, but the operator has asked {', '.join(tried)}: let NetworkPolicies and "
+            f"service meshes admit the operator's Pods to the ports {CLIENT_PORT} and {METRICS_PORT}"
+        )
+
+
+def _members(observed: Observation) -> Iterator[str]:
+    """Yield what the Pods are doing that aren't ready, and those of a restore."""
+    pods = [pod for _, pod in sorted(observed.pods.items()) if pod.meta.deleting or not pod.etcd_ready]
+    yield from (f"{pod.member}: {_activity(observed, pod)}" for pod in pods)
+    if any(pod.running or pod.start_check_running for pod in pods):
+        yield f"check that NetworkPolicies let members use DNS and reach each other at port {PEER_PORT}"
+    for name, helper in sorted({**observed.restore_pods, **observed.volume_pods}.items()):
+        if helper.ended is None:
+            yield f"Pod {name} has not ended: kubectl logs --all-containers {name} shows what it is doing"
+
+
+def _activity(observed: Observation, pod: Pod) -> str:
+    if pod.meta.deleting:
+        return f"its Pod was deleted, and node {pod.node} has not reported its end"
+    if pod.start_check_running:
+        return "its start check waits for the other members"
+    if not pod.running:
+        return "etcd has not started: kubectl describe pod has the events"
+    view = observed.etcd.views.get(pod.member)
+    answer = None if view is None else view.agreed
+    return f"etcd runs, but a read fails ({answer.reason})" if isinstance(answer, Unknown) else "etcd isn't ready"
