@@ -37,7 +37,7 @@ def _before_first_client(observed: Observation) -> Sizing:
     spec, sizing = observed.cluster.spec, observed.cluster.spec.sizing
     if _is_new(observed):
         sizing = replace(sizing, log_reserve=LOG_RESERVE)
-    if sizing.log_reserve and sizing.memory_limit is None:
+    if sizing.log_reserve and sizing.memory_limit is None and _is_placed(observed):
         sizing = replace(sizing, memory_limit=_imposed_limit(observed))
     needed = observed.cluster.record.restored_bytes
     options = (sizing, replace(sizing, memory_limit=None), replace(sizing, memory_limit=None, log_reserve=0))
@@ -47,6 +47,16 @@ def _before_first_client(observed: Observation) -> Sizing:
 def _is_new(observed: Observation) -> bool:
     """Return whether nothing was created for the cluster yet. A status without members may have been lost."""
     return not (observed.cluster.record.voters or observed.pods or observed.claims)
+
+
+def _is_placed(observed: Observation) -> bool:
+    """Return whether Pods can be recreated without ending up on the same node.
+
+    Until each has its volume, only the Pods themselves keep each other apart. Once etcd has a quorum, clients are about
+    to connect, and members restart one at a time.
+    """
+    claims = map(observed.claims.get, observed.cluster.record.all_members)
+    return all(claim is not None and claim.bound for claim in claims) or not isinstance(observed.etcd.members, Unknown)
 
 
 def _imposed_limit(observed: Observation) -> int | None:

@@ -21,6 +21,7 @@ ALL = (
         ),
         ("a cluster that has lost its status keeps its quota", " or observed.claims)", ")"),
         ("the quota of an earlier release ignores a LimitRange", "sizing.log_reserve and sizing.m", "sizing.m"),
+        ("the first Pods are recreated for their quota only once they are placed", " and _is_placed(observed)", ""),
         ("the reserve never keeps a backup from fitting its quota", "if needed < tuning", "if 0 < tuning"),
     ),
     *mutations(

@@ -65,6 +65,13 @@ def test_the_limit_of_the_first_pods_lowers_the_quota_and_they_are_recreated():
     assert deletions(decide(observed)) == {f"delete Pod {name}" for name in STABLE.pods}
 
 
+@pytest.mark.parametrize(("stage", "expected"), [(Stage.STARTED, 3840), (Stage.HEALTHY, 256)])
+def test_the_first_pods_stay_until_each_has_its_volume_or_they_have_a_quorum(stage, expected):
+    observed = limited(saved(an_observation(stage), RESERVED))
+    pending = replace(observed.claims[min(observed.claims)], bound=False)
+    assert quota(replace(observed, claims={**observed.claims, pending.member: pending})) == expected
+
+
 def test_the_first_limit_stays():
     assert quota(limited(saved(STARTING, Sizing(LOG_RESERVE, 512 * MEBIBYTE)), "1Gi")) == 256
 
