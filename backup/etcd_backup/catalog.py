@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_backup.errors import ArchivedError, DamagedError, NotFoundError, RefusedError, RejectedError, StoreError
 from etcd_backup.history import histories, replaced_ids
 from etcd_backup.layout import MANIFEST, RESTORE_TEST, BackupPath, split_key
+from etcd_backup.lineage import concurrent, lineage
 from etcd_backup.manifest import Manifest, RestoreTest, read_manifest, read_restore_test
 
 if TYPE_CHECKING:
@@ -145,13 +146,12 @@ def choose(backups: Sequence[Backup], path: str) -> Backup:
         others = "" if len(current) == len(backups) else ", except those of a replaced cluster: name one by its path"
         raise DamagedError(f"{path}: none of its {len(backups)} backups can be restored{others}")
     newest = good[0]
-    if {backup.path.uid for backup in backups} - _lineage(newest, backups):
+    if unrelated_uids(newest.path.uid, backups):
         raise RefusedError(
             f"{path} has backups of several clusters of that name, and the newest doesn't continue all others: "
             f"name one of {_names(backups, uid=True)}"
         )
-    first = _first_backup(backups, newest.path.uid)
-    if any(each.path.uid != newest.path.uid and each.manifest and each.manifest.created > first for each in current):
+    if concurrent_uids(newest.path.uid, backups):
         raise RefusedError(
             f"{path} has backups of several clusters of that name that ran at the same time: name one of "
             f"{_names(backups, uid=True)}"
@@ -203,22 +203,19 @@ def not_replaced(backups: Sequence[Backup]) -> list[Backup]:
     return [each for each in backups if each.manifest is None or each.manifest.source.cluster_id not in replaced]
 
 
-def _first_backup(backups: Iterable[Backup], uid: str) -> datetime:
-    return min(backup.manifest.created for backup in backups if backup.path.uid == uid and backup.manifest)
+def unrelated_uids(uid: str, backups: Sequence[Backup]) -> set[str]:
+    """The UIDs of the clusters among `backups` that the cluster `uid` doesn't succeed."""
+    return {backup.path.uid for backup in backups} - lineage(uid, manifests_of(backups))
 
 
-def _lineage(newest: Backup, backups: Sequence[Backup]) -> set[str]:
-    """The UIDs of the clusters whose data a backup continues, directly or through one of the others."""
-    known: set[str] = set()
-    found = {newest.path.uid}
-    while found != known:
-        known = set(found)
-        for manifest in (backup.manifest for backup in backups if backup.path.uid in known):
-            if manifest is not None:
-                found.update(manifest.replaces, (manifest.restored_from or "").split("/")[-2:-1])
-        replaced = replaced_ids(each.manifest for each in backups if each.manifest and each.path.uid in known)
-        found.update(each.path.uid for each in backups if each.manifest and each.manifest.source.cluster_id in replaced)
-    return known
+def concurrent_uids(uid: str, backups: Sequence[Backup]) -> set[str]:
+    """The UIDs of the clusters that still took backups when the cluster `uid`, which must have one, had begun to."""
+    return concurrent(uid, manifests_of(backups), manifests_of(not_replaced(backups)))
+
+
+def manifests_of(backups: Iterable[Backup]) -> list[Manifest]:
+    """The manifests that can be read."""
+    return [backup.manifest for backup in backups if backup.manifest is not None]
 
 
 def _names(backups: Iterable[Backup], *, uid: bool) -> str:

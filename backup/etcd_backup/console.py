@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Self, TextIO
 
 from etcd_backup.errors import BackupError, LocalError
 from etcd_backup.private_keys import without_private_keys
+from etcd_backup.short_audit import short_audit
 from etcd_operator.agent_api import name_set
 from etcd_operator.agent_api.untrusted import printable
 
@@ -113,7 +114,9 @@ class Console(AbstractContextManager["Console"]):
             sys.stdout.flush()
             sys.stdout.buffer.write(f"{text}\n".encode())
             sys.stdout.buffer.flush()
-        if self._result_file is not None:
+        if self._result_file is not None and "audit" in self._document:
+            self._result_file.write_text(short_audit(self._document))
+        elif self._result_file is not None:
             # Without what can be long: Kubernetes keeps 12 KiB of the termination messages of all containers of a Pod.
             short = {key: value for key, value in self._document.items() if key not in _LONG}
             manifest = self._document.get("manifest") or {}

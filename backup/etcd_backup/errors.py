@@ -76,6 +76,18 @@ class RefusedError(BackupError):
     reason = ErrorReason.REFUSED
 
 
+class NameTakenError(RefusedError):
+    """The backup at `path` has the requested name, and was saved for another request."""
+
+    def __init__(self, cause: str, path: str) -> None:
+        super().__init__(cause, "choose another --name", ErrorCode.NAME_TAKEN)
+        self.path = path
+
+    def to_json(self) -> dict[str, str]:
+        """Return the error with the path."""
+        return {**super().to_json(), "path": self.path}
+
+
 class UntestedError(BackupError):
     """The backup is in the store, but this process can't test it."""
 

@@ -72,6 +72,15 @@ class Member:
     is_leader: bool
 
 
+@dataclass(frozen=True, slots=True)
+class KeyHash:
+    """The hash of all keys and their history from `compacted` to `revision`."""
+
+    value: int
+    revision: int
+    compacted: int
+
+
 def find_members(access: Access) -> list[Member]:
     """The members that can give an up-to-date snapshot, followers first.
 
@@ -131,6 +140,24 @@ def count_keys(access: Access, endpoint: str, *, within: float) -> int:
         _ask(connection, "Maintenance/HashKV", rpc_pb2.HashKVRequest(), rpc_pb2.HashKVResponse, within=within)
         keys: int = _ask(connection, "KV/Range", _COUNT_ALL, rpc_pb2.RangeResponse, within=within).count
     return keys
+
+
+def current_revision(access: Access, member: Member) -> int:
+    """Return the revision of a linearizable read through a member; raises EtcdError."""
+    with _connected(access, member.endpoint) as connection:
+        newest = _ask(connection, "KV/Range", rpc_pb2.RangeRequest(key=_HEALTH_KEY), rpc_pb2.RangeResponse)
+    return int(newest.header.revision)
+
+
+def hash_of(access: Access, member: Member, revision: int, *, within: float) -> KeyHash:
+    """Return the hash of a member's keys at `revision`, with 0 at its newest one; raises EtcdError.
+
+    The member applies no writes meanwhile.
+    """
+    with _connected(access, member.endpoint) as connection:
+        request = rpc_pb2.HashKVRequest(revision=revision)
+        answer = _ask(connection, "Maintenance/HashKV", request, rpc_pb2.HashKVResponse, within=within)
+    return KeyHash(answer.hash, revision or answer.header.revision, answer.compact_revision)
 
 
 @dataclass(frozen=True, slots=True)

@@ -62,6 +62,18 @@ class Source:
 
 
 @dataclass(frozen=True, slots=True)
+class Comparison:
+    """The IDs of the voters that had the same data as the source, and of those that had other data."""
+
+    agreeing: tuple[str, ...]
+    differing: tuple[str, ...]
+
+    def to_json(self) -> dict[str, Any]:
+        """The comparison as a JSON object."""
+        return {"agreeing": list(self.agreeing), "differing": list(self.differing)}
+
+
+@dataclass(frozen=True, slots=True)
 class Manifest:
     """Describes one complete backup. A backup exists if and only if its manifest does.
 
@@ -70,6 +82,7 @@ class Manifest:
     cluster's lineage: UIDs of earlier clusters of that name, and the backup from which it was restored. `request_id` is
     that of the request for which it was saved, and `context` is whatever the caller wants to keep with it.
     `replaces_cluster_ids` are etcd's IDs of the clusters whose place this one has taken in a restore.
+    `comparison` is None if the source was the only endpoint.
     """
 
     path: BackupPath
@@ -86,6 +99,7 @@ class Manifest:
     request_id: str | None = None
     context: Mapping[str, Any] = field(default_factory=dict)
     replaces_cluster_ids: tuple[str, ...] = ()
+    comparison: Comparison | None = None
 
     def to_json(self) -> dict[str, Any]:
         """The manifest as a JSON object."""
@@ -113,6 +127,7 @@ class Manifest:
                 "memberID": self.source.member_id,
                 "version": self.source.version,
             },
+            **({} if self.comparison is None else {"comparison": self.comparison.to_json()}),
             "recipients": list(self.recipients),
             "retention": {"pinned": self.pinned, "expiresAt": self.expires and write_time(self.expires)},
             "lineage": {
@@ -177,6 +192,7 @@ def read_manifest(content: bytes, path: BackupPath) -> Manifest:
     if not _VERSION.fullmatch(etcd.get("version", str)):
         raise etcd.invalid("version")
     expires = retention.optional("expiresAt", str)
+    compared = document.child("comparison") if "comparison" in document.fields else None
     return Manifest(
         path=path,
         created=document.time("createdAt"),
@@ -196,6 +212,9 @@ def read_manifest(content: bytes, path: BackupPath) -> Manifest:
         request_id=document.optional("requestID", str),
         context=document.get("context", dict),
         replaces_cluster_ids=lineage.strings("replacesClusterIDs") if "replacesClusterIDs" in lineage.fields else (),
+        comparison=None
+        if compared is None
+        else Comparison(compared.strings("agreeing"), compared.strings("differing")),
     )
 
 

@@ -11,6 +11,7 @@ from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, Reject
 from etcd_backup.layout import EXPIRED, MANIFEST, RESTORE_TEST, BackupPath, split_key
 from etcd_backup.manifest import read_manifest
 from etcd_backup.retention import Policy, expired
+from etcd_operator.agent_api.retention import GRACE_HOURS
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -20,8 +21,7 @@ if TYPE_CHECKING:
 _UNFINISHED = timedelta(days=1)
 """Objects that belong to no backup are kept this long: a running save may have written them."""
 
-_GRACE = timedelta(hours=6)
-"""How long a backup is kept after it has expired: someone may be restoring it."""
+_GRACE = timedelta(hours=GRACE_HOURS)
 
 
 @dataclass(frozen=True, slots=True)

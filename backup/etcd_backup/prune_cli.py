@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from etcd_backup.command import combined, command
 from etcd_backup.common_options import with_store
-from etcd_backup.layout import checked_path
+from etcd_backup.errors import InputError
+from etcd_backup.layout import BackupPath, checked_path, checked_segment
 from etcd_backup.lookup import folder_of
 from etcd_backup.retention import Policy
 
@@ -43,17 +44,19 @@ def delete(console: Console, store: Store, path: str, *, force: bool) -> None:
     ),
     click.option("--keep-all", is_flag=True, help="Keep all but those that were saved with --keep, after that time."),
     click.option("--keep-path", multiple=True, help="Keep the backup with this whole path, whatever the policy."),
+    click.option("--audit", help="First check that a restore would take the backup of this name, and the others."),
     click.option("--dry-run", is_flag=True, help="Only show what would be deleted."),
 )
-def prune(
-    console: Console, store: Store, path: str, *, keep_all: bool, keep_path: tuple[str, ...], dry_run: bool, **keep: int
-) -> None:
+def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run: bool, **keep: Any) -> None:
     """Delete the backups of a cluster that no --keep option has covered for six hours.
 
     The newest backup and the newest verified one always stay.
     """
     from etcd_backup import prune as pruning
 
+    keep_path, newest = keep.pop("keep_path"), keep.pop("audit")
+    if newest is not None:
+        _audit(console, store, folder_of(path), checked_segment(newest, what="--audit"))
     counts = {name.removeprefix("keep_"): count for name, count in keep.items()}
     policy = Policy(last=sys.maxsize) if keep_all else Policy(**counts)
     keep_paths = [checked_path(each.strip("/"), what="--keep-path") for each in keep_path]
@@ -73,6 +76,19 @@ def prune(
     lines = [f"{verb} {found}" for found in (*pruned.backups, *pruned.leftovers, *pruned.uploads)]
     lines += [f"Expired, and deleted in a few hours: {found}" for found in pruned.expired]
     console.result(document, "\n".join([*lines, f"Backups kept: {len(pruned.kept)}"]))
+
+
+def _audit(console: Console, store: Store, path: str, name: str) -> None:
+    from etcd_backup.audit import audit
+
+    cluster, _, uid = path.rpartition("/")
+    if not cluster:
+        raise InputError("--audit needs the cluster's UID: write PATH as CLUSTER/UID")
+    found = audit(store, BackupPath(cluster, uid, name))
+    lines = [found.problem or f"A restore of {cluster} takes {name}", *(f"Lost: {each}" for each in found.lost)]
+    if found.other_keys:
+        lines.append(f"Backups that need an earlier key: {found.other_keys}")
+    console.result({"audit": found.to_json()}, "\n".join(lines))
 
 
 COMMANDS = (delete, prune)

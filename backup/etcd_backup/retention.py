@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import asdict, dataclass, fields
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_backup.catalog import Backup, State
 from etcd_backup.errors import InputError, RefusedError
 from etcd_backup.history import histories, in_order
+from etcd_operator.agent_api.retention import covered
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from datetime import datetime
 
     from etcd_backup.layout import BackupPath
-    from etcd_backup.manifest import Manifest
 
 _CLOCK_TOLERANCE = timedelta(days=1)
-
-# How to name the period in which a backup was made.
-_PERIODS = {"hourly": "%Y-%m-%d %H", "daily": "%Y-%m-%d", "weekly": "%G-%V", "monthly": "%Y-%m"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,8 +56,8 @@ def expired(backups: Sequence[Backup], policy: Policy, now: datetime) -> list[Ba
             "nothing is deleted until a newer backup is verified"
         )
     counted = [m for m in sound if not (m.pinned or m.expires or m.path in future)]
-    good = [manifest for manifest in counted if states[manifest.path] is not State.FAILED]
-    kept = future | set(_kept_by(policy, counted, good))
+    good = [(m.created, m.path) for m in counted if states[m.path] is not State.FAILED]
+    kept = future | covered(asdict(policy), [(m.created, m.path) for m in counted], good)
     kept |= {m.path for m in sound if m.pinned or (m.expires is not None and m.expires > now)}
     for history in histories(sound):
         verified = [m.path for m in history if states[m.path] is State.VERIFIED]
@@ -68,14 +65,3 @@ def expired(backups: Sequence[Backup], policy: Policy, now: datetime) -> list[Ba
     proven = {(m.source.cluster_id, m.restored_from) for m in sound if states[m.path] is State.VERIFIED}
     sources = {m.restored_from for m in manifests if (m.source.cluster_id, m.restored_from) not in proven}
     return [manifest.path for manifest in sound if manifest.path not in kept and str(manifest.path) not in sources]
-
-
-def _kept_by(policy: Policy, manifests: Sequence[Manifest], good: Sequence[Manifest]) -> list[BackupPath]:
-    """The backups that the policy keeps; one that has failed its test only if its period has no `good` one."""
-    kept = [manifest.path for manifest in good[-policy.last :]] if policy.last else []
-    for period, name in _PERIODS.items():
-        # The last one of each period wins.
-        newest = {m.created.strftime(name): m.path for group in (manifests, good) for m in group}
-        count = getattr(policy, period)
-        kept += [newest[each] for each in sorted(newest)[-count:]] if count else []
-    return kept

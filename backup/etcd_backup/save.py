@@ -10,11 +10,13 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_backup import codecs
 from etcd_backup.bbolt import RevisionScan
-from etcd_backup.errors import DamagedError, EtcdError, RefusedError, StoreError
+from etcd_backup.compare import sources
+from etcd_backup.errors import DamagedError, EtcdError, NameTakenError, StoreError
 from etcd_backup.etcd import find_members, read_snapshot
 from etcd_backup.layout import MANIFEST, BackupPath, snapshot_file
 from etcd_backup.manifest import DataObject, Manifest, Snapshot, Source, encode, read_manifest, write_time
 from etcd_backup.pipeline import Pipeline, StalledError
+from etcd_backup.predecessors import require_unused_name, with_inherited_lineage
 from etcd_backup.snapshot import HashCheck
 from etcd_backup.transfer import Upload
 from etcd_operator.agent_api.errors import ErrorCode
@@ -24,6 +26,7 @@ if TYPE_CHECKING:
     from datetime import timedelta
 
     from etcd_backup.etcd import Access, Member
+    from etcd_backup.manifest import Comparison
     from etcd_backup.pipeline import Pipe
     from etcd_backup.store import Store
 
@@ -38,7 +41,8 @@ class Request:
     Without `uid`, etcd's cluster ID takes its place. `keep` is how long retention must leave the backup alone;
     `pinned` means until a user deletes it. With an `request_id`, an existing backup of that name only counts if it has
     the same one. `timeout` is in seconds. `reader` is a private key of this process only: an encrypted backup can be
-    read with it, too, so it can be tested where no private key is kept.
+    read with it, too, so it can be tested where no private key is kept. With `unique_name`, no earlier cluster may have
+    a backup of that name. With `inherit`, the manifest also replaces the clusters that earlier backups succeed.
     """
 
     cluster: str
@@ -54,6 +58,8 @@ class Request:
     context: Mapping[str, Any] = field(default_factory=dict)
     timeout: float = 3600.0
     reader: Any = None
+    unique_name: bool = False
+    inherit: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,8 +73,9 @@ class Saved:
 def save(store: Store, access: Access, request: Request, progress: Callable[[int, int], None]) -> Saved:
     """Take one backup, unless there is one of that name: then return that one.
 
-    `progress` gets the bytes that were read and how many there are. If a member fails, the next one is tried.
-    Raises EtcdError or StoreError; then there is no backup, except where the message says that this isn't known.
+    `progress` gets the bytes that were read and how many there are. If a member fails, or has other data than
+    most others, the next one is tried. Raises EtcdError, RefusedError or StoreError; then there is no backup, except
+    where the message says that this isn't known.
     """
     deadline = time.monotonic() + request.timeout
     recipients = codecs.parse_recipients(request.recipients)
@@ -80,9 +87,11 @@ def save(store: Store, access: Access, request: Request, progress: Callable[[int
     path = BackupPath(request.cluster, request.uid or members[0].cluster_id, request.name)
     if request.uid is None and (found := _existing(store, path)):
         return _required(found, request)
+    if request.unique_name:
+        require_unused_name(store, path)
     failures: list[str] = []
-    for member in members:
-        attempt = _Attempt(store, access, request, path, member, recipients, deadline)
+    for member, comparison in sources(access, members, deadline=deadline):
+        attempt = _Attempt(store, access, request, path, member, recipients, deadline, comparison)
         try:
             return attempt.run(progress)
         except EtcdError as error:
@@ -113,11 +122,7 @@ def _required(found: Saved, request: Request) -> Saved:
     manifest = found.manifest
     if request.request_id in (None, manifest.request_id):
         return found
-    raise RefusedError(
-        f"{manifest.path} exists already, from {write_time(manifest.created)}",
-        "choose another --name",
-        ErrorCode.NAME_TAKEN,
-    )
+    raise NameTakenError(f"{manifest.path} exists already, from {write_time(manifest.created)}", str(manifest.path))
 
 
 @dataclass(slots=True)
@@ -131,6 +136,7 @@ class _Attempt:
     member: Member
     recipients: list[Any]
     deadline: float
+    comparison: Comparison | None
     waits_for_etcd: bool = True
 
     def run(self, progress: Callable[[int, int], None]) -> Saved:
@@ -138,6 +144,8 @@ class _Attempt:
         upload = Upload(self.store, self.path.key(file))
         try:
             manifest = self._upload(upload, file, progress)
+            if self.request.inherit:
+                manifest = with_inherited_lineage(self.store, manifest)
         except BaseException:
             with suppress(StoreError):  # `prune` removes what is left
                 upload.discard()
@@ -169,6 +177,7 @@ class _Attempt:
             restored_from=self.request.restored_from,
             request_id=self.request.request_id,
             context=self.request.context,
+            comparison=self.comparison,
         )
 
     def _publish(self, manifest: Manifest) -> Saved:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_backup.etcd import Access
-    from etcd_backup.manifest import Manifest, RestoreTest
+    from etcd_backup.manifest import Comparison, Manifest, RestoreTest
     from etcd_backup.save import Saved
     from etcd_backup.store import Store
 
@@ -45,6 +45,8 @@ if TYPE_CHECKING:
     click.option("--replaces-cluster-id", multiple=True, help="etcd's ID of a cluster that a restore has replaced."),
     click.option("--restored-from", help="Path of the backup from which this cluster was restored."),
     click.option("--request-id", help="ID of this request. Fails if the backup exists, but was saved for another one."),
+    click.option("--unique-name", is_flag=True, help="Fail if a cluster with another UID has a backup of this name."),
+    click.option("--inherit", is_flag=True, help="Also replace the clusters that its earlier backups have replaced."),
     click.option("--context", help="JSON object to store with the backup, or a file with one."),
     click.option("--verify", is_flag=True, help="Restore it here immediately, without a private key. See `verify`."),
     click.option("--prepare", type=FOLDER, help="Also write its snapshot to this folder, for `check`."),
@@ -72,6 +74,8 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
         context=options.context(values["context"]),
         timeout=options.duration(values["timeout"]).total_seconds(),
         reader=new_identity() if values["verify"] or values["prepare"] else None,
+        unique_name=values["unique_name"],
+        inherit=values["inherit"],
     )
     with console.progress("Saving") as progress:
         saved = saving.save(store, access, request, progress)
@@ -82,6 +86,7 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
             f"Saved {manifest.path}: revision {manifest.snapshot.revision}, {size(manifest.snapshot.size)}, "
             f"stored as {size(manifest.data.size)} in {manifest.seconds:.1f} s"
         )
+    _warn_of(console, manifest.comparison)
     if values["verify"]:
         try:
             test = _test_of(console, store, saved, request.reader, values)
@@ -92,6 +97,13 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
     console.result({**document_of(Backup(manifest.path, manifest, test)), "created": saved.created}, text)
     if values["prepare"]:
         _prepare(console, store, saved, request.reader, values["prepare"], timeout=request.timeout)
+
+
+def _warn_of(console: Console, comparison: Comparison | None) -> None:
+    if comparison is not None and comparison.differing:
+        console.note(f"Warning: member {', '.join(comparison.differing)} has other data than the majority: replace it")
+    elif comparison is not None and not comparison.agreeing:
+        console.note("Warning: the data couldn't be compared with another member")
 
 
 def _test_of(console: Console, store: Store, saved: Saved, identity: Any, values: dict[str, Any]) -> RestoreTest:

@@ -25,22 +25,37 @@ _MARK = "2:"
 CRC-32 is linear: two names of equal length that collide do so with every salt.
 """
 
+_COMPRESSED = "3:"
+
 
 def encode(names: Iterable[str]) -> str:
     """Return the encoded set of these names."""
+    salt, bits = _filter(names)
+    return _MARK + salt + base64.b64encode(bits).decode()
+
+
+def compact(names: Iterable[str]) -> str:
+    """As `encode`, but compressed: 100 names take about 250 characters, and 1000 about 800."""
+    salt, bits = _filter(names)
+    return _COMPRESSED + salt + base64.b64encode(zlib.compress(bits)).decode()
+
+
+def _filter(names: Iterable[str]) -> tuple[str, bytearray]:
     salt, bits = secrets.token_hex(_SALT_LENGTH // 2), bytearray(_BITS // 8)
     for name in names:
         byte, bit = _place(_hash(f"{salt}{name}".encode()))
         bits[byte] |= bit
-    return _MARK + salt + base64.b64encode(bits).decode()
+    return salt, bits
 
 
 def may_have(encoded: str, name: str) -> bool:
     """Return False only if `name` is certainly not in a set returned by `encode`. An unreadable set may have any."""
-    rest, hashed = encoded.removeprefix(_MARK), _hash if encoded.startswith(_MARK) else zlib.crc32
+    mark = next((each for each in (_MARK, _COMPRESSED) if encoded.startswith(each)), "")
+    rest, hashed = encoded.removeprefix(mark), _hash if mark else zlib.crc32
     try:
         bits = base64.b64decode(rest[_SALT_LENGTH:], validate=True)
-    except ValueError:
+        bits = zlib.decompressobj().decompress(bits, _BITS) if mark == _COMPRESSED else bits
+    except (ValueError, zlib.error):
         return True
     byte, bit = _place(hashed(f"{rest[:_SALT_LENGTH]}{name}".encode()))
     return len(bits) * 8 != _BITS or bool(bits[byte] & bit)

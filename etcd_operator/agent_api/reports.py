@@ -39,23 +39,29 @@ class Failure:
     """Why a container has failed. `reason` and `code` are words of errors.py, or of a newer agent.
 
     `message` ends with a remedy that names options. If there is a `code`, `cause` is the message without the remedy.
+    `path` is that of the backup which has the requested name already.
     """
 
     message: str
     reason: str = ""
     code: str = ""
     cause: str = ""
+    path: str = ""
 
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the report of any command."""
-        optional = (_field(document, f"error.{name}", str, "") for name in ("reason", "code", "cause"))
+        optional = (_field(document, f"error.{name}", str, "") for name in ("reason", "code", "cause", "path"))
         return cls(_field(document, "error.message", str), *optional)
 
 
 @dataclass(frozen=True, slots=True)
 class SavedBackup:
-    """A backup that is in the store. `size` and `stored_size` are bytes."""
+    """A backup that is in the store. `size` and `stored_size` are bytes.
+
+    `agreeing` and `differing` are the IDs of members that had the same data as its source, and other data. `agreeing`
+    is None if the agent knew of no other member.
+    """
 
     path: str
     created_at: str
@@ -65,6 +71,8 @@ class SavedBackup:
     revision: int
     etcd_version: str
     cluster_id: str = ""
+    agreeing: tuple[str, ...] | None = None
+    differing: tuple[str, ...] = ()
 
     @classmethod
     def parse(cls, document: Any) -> Self:
@@ -79,6 +87,8 @@ class SavedBackup:
             revision=_field(manifest, "snapshot.revision", int),
             etcd_version=_matching(manifest, "etcd.version", _VERSION),
             cluster_id=_matching(manifest, "etcd.clusterID", _ID, ""),
+            agreeing=_texts(manifest, "comparison.agreeing") if "comparison" in manifest else None,
+            differing=_texts(manifest, "comparison.differing"),
         )
 
 
@@ -108,6 +118,60 @@ class RestoreTest:
 def kept_backups(document: Any) -> str:
     """Parse the report of `prune`: the names of the backups that remain, as a set of name_set.py."""
     return str(_field(document, "kept", str))
+
+
+@dataclass(frozen=True, slots=True)
+class EarlierCluster:
+    """Another cluster with the same name, and its newest backup. None for what the store doesn't say."""
+
+    uid: str
+    name: str
+    created_at: str | None = None
+    revision: int | None = None
+    keys: int | None = None
+
+    @classmethod
+    def parse(cls, document: Any) -> Self:
+        """Parse an entry of `audit.earlier`."""
+        uid, name = (_field(document, each, str) for each in ("clusterUID", "name"))
+        numbers = (_field(document, each, int) if each in document else None for each in ("revision", "keys"))
+        return cls(uid, name, _time(document, "createdAt") if "createdAt" in document else None, *numbers)
+
+
+@dataclass(frozen=True, slots=True)
+class Audit:
+    """What `prune --audit` has found; docs/reference/etcd-backup.md describes it. Lists may be shorter than counts.
+
+    `unneeded` is a set of name_set.py with the backups that the retention doesn't cover; None if it wasn't applied.
+    """
+
+    problem: str = ""
+    earlier: tuple[EarlierCluster, ...] = ()
+    earlier_count: int = 0
+    lost: tuple[str, ...] = ()
+    lost_count: int = 0
+    verified_at: str = ""
+    other_keys: int = 0
+    warnings: tuple[str, ...] = ()
+    expiring: int = 0
+    unneeded: str | None = None
+
+    @classmethod
+    def parse(cls, document: Any) -> Self:
+        """Parse the report of `prune --audit`."""
+        audit = _field(document, "audit", dict)
+        return cls(
+            problem=_field(audit, "problem", str),
+            earlier=tuple(map(EarlierCluster.parse, _field(audit, "earlier", list)[:_LONGEST_LIST])),
+            earlier_count=_field(audit, "earlierCount", int),
+            lost=_texts(audit, "lost"),
+            lost_count=_field(audit, "lostCount", int),
+            verified_at=_time(audit, "verifiedCreatedAt") if audit.get("verifiedCreatedAt") else "",
+            other_keys=_field(audit, "otherKeys", int),
+            warnings=_texts(document, "warnings"),
+            expiring=_field(document, "expiring", int, 0),
+            unneeded=_field(document, "unneeded", str, "") or None,
+        )
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,7 +7,7 @@ import zlib
 
 import pytest
 
-from etcd_operator.agent_api.name_set import encode, may_have
+from etcd_operator.agent_api.name_set import compact, encode, may_have
 
 KEPT = [f"orders-{number}" for number in range(400)]
 GONE = [f"orders-{number}" for number in range(400, 500)]
@@ -44,3 +44,11 @@ def test_a_set_of_the_released_agent_is_still_read():
 @pytest.mark.parametrize("unreadable", ["", "3:of a later agent", encode([])[:-4]], ids=["empty", "newer", "cut off"])
 def test_a_set_that_cannot_be_read_proves_nothing(unreadable):
     assert may_have(unreadable, "nightly")
+
+
+def test_a_compact_set_has_all_names_and_is_shorter():
+    found = compact(KEPT)
+    assert all(may_have(found, name) for name in KEPT)
+    assert not all(may_have(found, name) for name in GONE)
+    assert len(found) < len(encode(KEPT)) / 2
+    assert may_have(found[:-40], "nightly"), "it is cut off"

@@ -6,7 +6,7 @@ import json
 from typing import TYPE_CHECKING
 
 from etcd_backup.console import Console, Output
-from etcd_backup.manifest import DataObject, Snapshot, Source
+from etcd_backup.manifest import Comparison, DataObject, Snapshot, Source
 from etcd_backup.results import document_of
 from tests.unit.backup.backups import backup
 
@@ -38,6 +38,7 @@ def test_a_manifest_with_the_longest_possible_names_fits(tmp_path: Path, capsys:
         data=DataObject(file="snapshot-0a1b2c3d.db.zst.age", size=8 * 2**30, sha256="b" * 64, version_id="v" * 32),
         source=Source(f"https://{'c' * 52}-bbbbb.{'s' * 63}.svc:2379", "c" * 16, "d" * 16, "3.6.16"),
         recipients=("age1" + "q" * 58,) * 16,
+        comparison=Comparison(("a" * 16,) * 3, ("b" * 16,) * 3),
         context={"spec": {"replicas": 3}},
     )
     assert len(report(tmp_path, {**document_of(saved), "created": True})) < MAX_BYTES

@@ -1,0 +1,58 @@
+"""Which earlier clusters of the same name a cluster succeeds, according to the manifests of all of them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_backup.history import replaced_ids
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+    from datetime import datetime
+
+    from etcd_backup.manifest import Manifest
+
+
+def lineage(uid: str, manifests: Sequence[Manifest]) -> set[str]:
+    """Return `uid` and the UIDs of the clusters that it succeeds, directly or through one of the others."""
+    known: set[str] = set()
+    found = {uid}
+    while found != known:
+        known = set(found)
+        own = [each for each in manifests if each.path.uid in known]
+        found.update(*(each.replaces for each in own))
+        for restored, source in {(each.path.uid, source_uid(each)) for each in own if source_uid(each)}:
+            found |= {source, *_passed_over(restored, source, manifests)}
+        replaced = replaced_ids(own)
+        found.update(each.path.uid for each in manifests if each.source.cluster_id in replaced)
+    return known
+
+
+def source_uid(manifest: Manifest) -> str:
+    """Return the UID of the cluster from whose backup this one was restored; empty if there is none."""
+    return "".join((manifest.restored_from or "").split("/")[-2:-1])
+
+
+def concurrent(uid: str, manifests: Sequence[Manifest], current: Iterable[Manifest]) -> set[str]:
+    """Return the UIDs in `current` with a backup after the first of `uid`, or after its first that replaces them."""
+    own = [each for each in manifests if each.path.uid == uid]
+    last = {each.path.uid: each.created for each in sorted(current, key=lambda each: each.created)}
+
+    def since(other: str) -> datetime:
+        return min(each.created for each in [each for each in own if other in each.replaces] or own)
+
+    return {other for other, time in last.items() if other != uid and time > since(other)}
+
+
+def _passed_over(restored: str, source: str, manifests: Sequence[Manifest]) -> set[str]:
+    """Return the clusters that started empty after `source`, and had ended when a user restored its backup instead."""
+    began = min((each.created for each in manifests if each.path.uid == source), default=None)
+    if began is None or source == restored:
+        return set()
+    ended = min(each.created for each in manifests if (each.path.uid, source_uid(each)) == (restored, source))
+    others = {
+        each.path.uid
+        for each in manifests
+        if not began < each.created <= ended or each.restored_from or each.replaces or each.replaces_cluster_ids
+    }
+    return {each.path.uid for each in manifests} - others

@@ -1,0 +1,28 @@
+"""Which earlier clusters a restore passes over."""
+
+import pytest
+
+from etcd_backup.errors import RefusedError
+from tests.unit.backup.memory_store import MemoryStore
+from tests.unit.backup.test_audit import add, default, taken
+
+
+@pytest.fixture
+def store():
+    return MemoryStore()
+
+
+def test_a_restore_passes_over_the_clusters_that_started_empty_since_its_source(store):
+    source = add(store, taken(1))
+    add(store, taken(2, "empty", revision=1))
+    new = add(store, taken(3, "c3", restored_from=str(source.path)))
+    assert default(store) == new.path
+
+
+@pytest.mark.parametrize("other", [taken(1, "b2"), taken(3, "b2", restored_from="shop/orders/a1/20261202-000000")])
+def test_a_restore_does_not_hide_older_or_restored_clusters(store, other):
+    source = add(store, taken(2))
+    add(store, other)
+    add(store, taken(4, "c3", restored_from=str(source.path)))
+    with pytest.raises(RefusedError, match="doesn't continue all others"):
+        default(store)
