@@ -35,7 +35,7 @@ spec:
         openAPIV3Schema:
           description: |-
             EtcdBackup is a backup of an EtcdCluster. If the store already has a backup with this name for the cluster,
-            no new one is taken. Deleting an EtcdBackup doesn't delete data.
+            or for an earlier one with its name, no new one is taken. Deleting an EtcdBackup doesn't delete data.
           type: object
           required: [spec]
           x-kubernetes-validations:
@@ -100,6 +100,41 @@ spec:
                     time: {type: string, format: date-time, description: The time of the test.}
                     duration: {type: string, description: "How long the restore took, including the download"}
                     keys: {type: integer, format: int64, description: The number of keys in the restored data.}
+                existingPath: {type: string, description: "The backup that has this name already, if no new one was taken for that reason."}
+                comparison:
+                  description: The members whose data was compared with that of the source, by ID. Absent with one voter.
+                  type: object
+                  properties:
+                    agreeing: {type: array, items: {type: string}, description: Members with the same data.}
+                    differing: {type: array, items: {type: string}, description: Members with other data.}
+                storeCheck:
+                  description: What the Job found in the store after this backup.
+                  type: object
+                  properties:
+                    error: {type: string, description: Why the store wasn't checked.}
+                    restoreProblem: {type: string, description: Why a restore without path wouldn't take this backup.}
+                    earlierClusters:
+                      description: Up to three other clusters with this name that have backups, each with its newest one.
+                      type: array
+                      items:
+                        type: object
+                        required: [uid, path]
+                        properties:
+                          uid: {type: string}
+                          path: {type: string}
+                          createdAt: {type: string, format: date-time}
+                          revision: {type: integer, format: int64}
+                          keys: {type: integer, format: int64, description: The number of keys in its last restore test.}
+                    earlierClusterCount: {type: integer, format: int64, description: How many such clusters there are.}
+                    lost: {type: array, items: {type: string}, description: "Backups that were deleted, changed or archived."}
+                    outdatedTest: {type: string, description: Why the last restore test doesn't count any more.}
+                    otherKeys: {type: integer, format: int64, description: How many backups have none of this one's recipients.}
+                    pruneWarnings: {type: array, items: {type: string}, description: "What the retention left alone, and why."}
+                    expiring: {type: integer, format: int64, description: How many backups the retention has marked for deletion.}
+                    retention:
+                      description: The retention that was applied.
+                      type: object
+                      additionalProperties: {type: integer, format: int32}
                 conditions:
                   description: Complete and Restorable, for kubectl wait.
                   type: array

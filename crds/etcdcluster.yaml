@@ -885,6 +885,14 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(k, k in ['last', 'hourly', 'daily', 'weekly', 'monthly'])
                           message: use last, hourly, daily, weekly or monthly
+                    dismissedClusters:
+                      description: |-
+                        The UIDs of earlier clusters with this name whose backups a restore without path passes over.
+                        The backups stay in the store. The operator takes a backup, which records this permanently.
+                      type: array
+                      maxItems: 64
+                      x-kubernetes-list-type: set
+                      items: {type: string, minLength: 1, maxLength: 253}
                     restoreTest:
                       description: |-
                         Which scheduled backups are tested by restoring them: all, the first of each day (in UTC), or
@@ -1070,7 +1078,7 @@ spec:
                       reason: {type: string, description: Each reason has a page in docs/runbooks/.}
                       message: {type: string, description: "The problem and how to solve it"}
                 backup:
-                  description: The newest backup, and the newest one that passed a restore test.
+                  description: The newest backup, the newest one that passed a restore test, and what comes next.
                   type: object
                   properties:
                     last: &lastBackup
@@ -1080,6 +1088,17 @@ spec:
                         name: {type: string, description: The EtcdBackup.}
                         time: {type: string, format: date-time, description: When it was complete in the store.}
                     lastTested: *lastBackup
+                    next: {type: string, format: date-time, description: When the next scheduled backup starts.}
+                    missed:
+                      description: How many times of the schedule have passed without a backup since the last one, up to 100.
+                      type: integer
+                    expiring:
+                      description: The backups that the retention doesn't cover, and that are still in the store.
+                      type: object
+                      required: [count]
+                      properties:
+                        count: {type: integer, format: int64}
+                        deletedBy: {type: string, format: date-time, description: The scheduled backup that deletes the last of them.}
                 lastKnownRevision:
                   description: The highest revision that the operator has seen. Only present while there is no quorum.
                   type: object

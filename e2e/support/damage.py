@@ -44,6 +44,14 @@ class Volume:
         """Change a byte in the last record of the write-ahead log that contains `text`."""
         self._in_log(text, "printf '~' | dd of=$log bs=1 seek=$at conv=notrunc status=none")
 
+    def overwrite_in_database(self, text: str, other: str) -> None:
+        """Replace `text` in the database with another one of the same length, while etcd may run."""
+        self._run(
+            "db=data/member/snap/db; "
+            f"grep --only-matching --byte-offset --text --fixed-strings '{text}' $db | while IFS=: read -r at _; do "
+            f"printf '{other}' | dd of=$db bs=1 seek=$at conv=notrunc status=none; done"
+        )
+
     def _in_log(self, text: str, script: str) -> None:
         self._run(
             "log=$(ls data/member/wal/*.wal | tail -n 1); "

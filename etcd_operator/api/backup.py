@@ -56,6 +56,7 @@ class BackupSettings:
     timeout: timedelta
     storage_class_name: str | None
     resources: Json
+    dismissed_clusters: tuple[str, ...] = ()
 
     @classmethod
     def parse(cls, spec: Json) -> Self:
@@ -71,6 +72,7 @@ class BackupSettings:
             timeout=duration(spec["timeout"]),
             storage_class_name=spec.get("storageClassName"),
             resources=spec["resources"],
+            dismissed_clusters=tuple(spec.get("dismissedClusters", ())),
         )
 
 

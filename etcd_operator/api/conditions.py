@@ -34,7 +34,7 @@ class ConditionType(Word):
     DEGRADED = "Degraded", "A voter is unhealthy, etcd has raised an alarm, or there are too few voters."
     BLOCKED = "Blocked", "Something that the spec asks for can't be done."
     NODE_LOSS_RECOVERY = "NodeLossRecovery", "The operator can read nodes, so it replaces members of lost ones."
-    BACKUP_HEALTHY = "BackupHealthy", "There is a recent backup, and a recent one passed a restore test."
+    BACKUP_HEALTHY = "BackupHealthy", "A restore would find a recent backup of this cluster, and one passed a test."
     DATA_ROLLED_BACK = "DataRolledBack", "The members have come back with older data, and no user has accepted that."
 
 
@@ -150,6 +150,10 @@ class Reason(Word):
     BACKUP_OVERDUE = "BackupOverdue", "The last backup is older than the schedule allows."
     RESTORE_FAILED = "RestoreTestFailed", "The last restore test failed."
     NOT_TESTED = "NotTested", "No recent backup has had a restore test."
+    BACKUP_BLOCKED = "BackupBlocked", "A backup can't start, or doesn't get on."
+    EARLIER_BACKUPS = "EarlierBackups", "The store has backups of an earlier cluster with this name."
+    NOT_RESTORABLE = "NotRestorable", "A restore without `path` wouldn't take the last backup."
+    STORE_NOT_CHECKED = "StoreNotChecked", "It isn't known which backup a restore would take."
 
 
 class WarningReason(Word):
@@ -163,6 +167,14 @@ class WarningReason(Word):
     UNUSED_VOLUMES = "UnusedVolumes", "A restore has left volumes, which the operator never deletes."
     OLD_MEMBERS_MAY_RUN = "OldMembersMayRun", "Members of a replaced cluster may still run on unreachable nodes."
     CLIENT_USER_MISSING = "ClientUserMissing", "The restored etcd doesn't have the user of the client certificate."
+    EARLIER_BACKUPS = "EarlierBackups", "The store has backups of an earlier cluster with this name."
+    BACKUPS_LOST = "BackupsLost", "Backups were deleted, changed or archived in the store."
+    BACKUP_KEYS_CHANGED = "BackupKeysChanged", "Some backups need a private key of earlier recipients."
+    BACKUPS_NOT_PRUNED = "BackupsNotPruned", "The retention couldn't delete all that it should."
+    BACKUPS_MISSED = "BackupsMissed", "Times of the schedule have passed without a backup."
+    RETENTION_CHANGED = "RetentionChanged", "A changed retention is about to delete backups."
+    MEMBER_DATA_DIFFERS = "MemberDataDiffers", "A backup has found a member with other data than the majority."
+    BACKUP_NOT_COMPARED = "BackupNotCompared", "The source of the last backup couldn't be compared with another member."
 
 
 class BlockReason(Word):

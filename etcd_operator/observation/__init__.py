@@ -20,9 +20,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
     from datetime import datetime
 
+    from etcd_operator.agent_api.reports import Audit
     from etcd_operator.api.backup import BackupSpec, StoreSpec
     from etcd_operator.api.cluster import ClusterSpec, Json
     from etcd_operator.api.restore import RestoreSpec
+    from etcd_operator.api.store_check import StoreCheck
     from etcd_operator.etcd.client import Endpoint, MemberList, Status
     from etcd_operator.record import MembershipRecord
 
@@ -124,6 +126,7 @@ class Backup:
     of etcd that waits for it. `saved_at` is when the store had the backup. `tested` is whether a restore succeeded,
     None without a result, and `untested` whether there should be one. `save_seconds`, `stored_bytes` and
     `restore_seconds` are rounded as in the status. `cluster_id` is etcd's, and empty if the status doesn't have it.
+    `existing_path`, `agreeing`, `differing` and `check` are the status' `existingPath`, `comparison` and `storeCheck`.
     """
 
     meta: Meta
@@ -143,6 +146,10 @@ class Backup:
     store_name: str = ""
     revision: int = 0
     cluster_id: str = ""
+    existing_path: str = ""
+    agreeing: tuple[str, ...] | None = None
+    differing: tuple[str, ...] = ()
+    check: StoreCheck | None = None
 
     @property
     def finished(self) -> bool:
@@ -206,7 +213,8 @@ class BackupJob:
     that the store still has for the cluster (agent_api/name_set.py); None if not reported. `error` is the last error,
     or what keeps the Pod from starting. `ended` is whether there will be no more reports, `succeeded` whether the Job
     has succeeded, and `timed_out` whether Kubernetes ended it at its deadline. `pod_ends_by` is when a Pod that is
-    being deleted must have ended.
+    being deleted must have ended. `audit` is what it has found in the store, and `existing_path` the backup that has
+    its name already.
     """
 
     meta: Meta
@@ -222,6 +230,8 @@ class BackupJob:
     succeeded: bool = False
     timed_out: bool = False
     pod_ends_by: datetime | None = None
+    audit: Audit | None = None
+    existing_path: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.cluster import ClusterSpec, Json
 from etcd_operator.api.pin import Pin
 from etcd_operator.api.sizing import Sizing
+from etcd_operator.api.store_check import StoreCheck
 from etcd_operator.api.times import duration
 from etcd_operator.format1 import read as format1
 from etcd_operator.observation import Backup, Budget, Cause, Claim, Cluster, Meta, Node, Pod, Problem, Secret, Service
@@ -105,6 +106,10 @@ def backup(body: Json) -> Backup:
         store_name=status.get("storeName", ""),
         revision=status.get("revision", 0),
         cluster_id=status.get("clusterID", ""),
+        existing_path=status.get("existingPath", ""),
+        agreeing=tuple(status["comparison"].get("agreeing", ())) if "comparison" in status else None,
+        differing=tuple(status.get("comparison", {}).get("differing", ())),
+        check=StoreCheck.parse(status["storeCheck"]) if "storeCheck" in status else None,
     )
 
 

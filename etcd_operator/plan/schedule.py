@@ -17,6 +17,8 @@ CLOCK_CHANGE = timedelta(hours=2)
 CLOCK_TOLERANCE = timedelta(days=1)
 """A backup that is further in the future comes from a clock that was wrong."""
 
+MOST_COUNTED = 100
+
 _NAMED = {"@hourly": "0 * * * *", "@daily": "0 0 * * *", "@weekly": "0 0 * * 0", "@monthly": "0 0 1 * *"}
 
 
@@ -32,9 +34,41 @@ def latest_slot(schedule: str, time_zone: str, now: datetime) -> datetime:
 def due_slot(schedule: str, time_zone: str, now: datetime, *, key: str) -> datetime:
     """Return the last scheduled time for which a backup should have started. `key` determines its delay."""
     latest, before = _slots(schedule, time_zone, now)
-    spread = min((latest - before) / 10, LONGEST_SPREAD)
-    delay = spread * (zlib.crc32(key.encode()) % 1000 / 1000)
+    delay = _delay(latest, before, key)
     return latest if now >= latest + delay else before
+
+
+def next_start(schedule: str, time_zone: str, now: datetime, *, key: str) -> datetime:
+    """Return when the first backup after `now` starts, with its delay. Raises ScheduleError."""
+    latest, before = _slots(schedule, time_zone, now)
+    if (start := latest + _delay(latest, before, key)) > now:
+        return start
+    following = _slot_after(schedule, time_zone, latest)
+    return following + _delay(following, latest, key)
+
+
+@lru_cache(maxsize=4096)
+def slots_between(schedule: str, time_zone: str, after: datetime, before: datetime) -> int:
+    """Return how many scheduled times are between these two, up to MOST_COUNTED. Raises ScheduleError."""
+    count, slot = 0, latest_slot(schedule, time_zone, after)
+    while count < MOST_COUNTED and (slot := _slot_after(schedule, time_zone, slot)) < before:
+        count += 1
+    return count
+
+
+def _delay(slot: datetime, before: datetime, key: str) -> timedelta:
+    spread = min((slot - before) / 10, LONGEST_SPREAD)
+    return spread * (zlib.crc32(key.encode()) % 1000 / 1000)
+
+
+@lru_cache(maxsize=4096)
+def _slot_after(schedule: str, time_zone: str, slot: datetime) -> datetime:
+    """Return the scheduled time after `slot`, which is one itself."""
+    times = CronSim(_NAMED.get(schedule, schedule), slot.astimezone(ZoneInfo(time_zone)))
+    try:
+        return next(later for time in times if (later := time.astimezone(UTC)) > slot)
+    except StopIteration:
+        raise _no_time(schedule, "day-of-month") from None
 
 
 def _slots(schedule: str, time_zone: str, now: datetime) -> tuple[datetime, datetime]:

@@ -5,6 +5,7 @@ They have no owner and no finalizer, because they must outlive their EtcdCluster
 
 from __future__ import annotations
 
+import hashlib
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import GROUP
@@ -13,6 +14,7 @@ from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import cluster_labels
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
     from datetime import datetime
 
     from etcd_operator.api.cluster import Json
@@ -47,6 +49,14 @@ def upgrade_backup(identity: Identity, version: str, at: datetime, *, restore_te
 def backup_after_restore(identity: Identity, cluster_id: str, at: datetime, *, restore_test: bool) -> Json:
     """Return the first EtcdBackup of a cluster that has replaced another one. The retention applies to it."""
     body = _backup(identity, f"{identity.name}-restored-{cluster_id}", {SLOT: timestamp(at)})
+    body["spec"]["restoreTest"] = restore_test
+    return body
+
+
+def backup_after_dismissal(identity: Identity, uids: Iterable[str], at: datetime, *, restore_test: bool) -> Json:
+    """Return the EtcdBackup that records that the clusters `uids` are dismissed. The retention applies to it."""
+    digest = hashlib.sha256(" ".join((identity.uid, *sorted(uids))).encode()).hexdigest()[:10]
+    body = _backup(identity, f"{identity.name}-dismissed-{digest}", {SLOT: timestamp(at)})
     body["spec"]["restoreTest"] = restore_test
     return body
 

@@ -55,6 +55,9 @@ STORE = f"{GROUP}/store"
 LOCATION = f"{GROUP}/location"
 """The annotation with the bucket and folder. An EtcdBackupStore that was recreated may use others."""
 
+RETENTION = f"{GROUP}/retention"
+"""The annotation with `spec.backup.retention` as JSON. Jobs without it are from before they checked the store."""
+
 SPEC_HASH = f"{GROUP}/applied-settings"
 """The annotation with a hash of the Job's spec, which is immutable."""
 
@@ -122,7 +125,11 @@ def backup_job(
             "name": job_name(observed.backup.meta.name, uid),
             "namespace": identity.namespace,
             "labels": labels,
-            "annotations": {STORE: settings.store_name, LOCATION: store.location},
+            "annotations": {
+                STORE: settings.store_name,
+                LOCATION: store.location,
+                RETENTION: json.dumps(settings.retention),
+            },
             "ownerReferences": [owner],
         },
         "spec": {
@@ -153,6 +160,7 @@ def _pod(
     save = [*_save(observed, cluster, settings), *([f"--prepare={_WORK}"] if observed.spec.restore_test else [])]
     check = ["check", path, _WORK, f"--timeout={duration_text(settings.timeout)}"]
     prune = ["prune", path.rpartition("/")[0], *_retention(settings), *_source_of_restore(cluster)]
+    prune.append(f"--audit={observed.backup.meta.name}")
     recipients = (f"--recipient={key}" for key in store.recipients)
     agent_of = partial(agent_container, store=store, agent=agent, resources=settings.resources)
     work = {"name": "work", "mountPath": _WORK}
@@ -192,7 +200,8 @@ def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSetting
     scheme = "http" if tls is ClientTLS.OFF else "https"
     members = (f"{scheme}://{member_host(identity, name)}:{CLIENT_PORT}" for name in cluster.record.voters)
     yield from ("save", f"{identity.namespace}/{identity.name}", f"--name={observed.backup.meta.name}")
-    yield f"--uid={identity.uid}"
+    yield from (f"--uid={identity.uid}", "--inherit")
+    yield from (f"--replaces={uid}" for uid in settings.dismissed_clusters)
     if cluster.record.restore is not None:
         # An empty cluster doesn't continue the data of those that it replaces.
         yield from (f"--replaces={uid}" for uid in cluster.record.replaces)
@@ -209,6 +218,8 @@ def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSetting
     if observed.backup.slot is None:
         # A user who creates an EtcdBackup again, as a Helm hook does, wants a new backup. The agent never replaces one.
         yield f"--request-id={observed.backup.meta.uid}"
+        # After a disaster, GitOps tools apply it again. Its name must not come to mean the new, empty cluster.
+        yield "--unique-name"
     if not observed.backup.scheduled:
         yield f"--keep={observed.spec.ttl or 'forever'}"
 

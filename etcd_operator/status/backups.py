@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import timedelta
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.backup import BackupPhase, RestoreTests
@@ -12,7 +13,10 @@ from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.store_check import outdated_test
 from etcd_operator.plan.schedule import CLOCK_TOLERANCE, LONGEST_SPREAD, ScheduleError, latest_slot
+from etcd_operator.status.backup_problems import blocked_backups, explained, restore_problems, unchecked_store
+from etcd_operator.status.backup_schedule import Outlook, outlook
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -28,18 +32,23 @@ TESTED_WITHIN = timedelta(days=2)
 
 @dataclass(frozen=True, slots=True)
 class BackupHealth:
-    """The newest backup, the newest restored one, and whether backups are healthy, with a reason; None if unknown."""
+    """The newest backup, the newest restored one, and whether backups are healthy, with a reason; None if unknown.
+
+    `backups` are those that count for the cluster as it is now.
+    """
 
     last: Backup | None
     last_tested: Backup | None
     healthy: bool | None
     reason: Reason
     message: str
+    backups: tuple[Backup, ...] = ()
+    outlook: Outlook = field(default_factory=Outlook)
 
     def to_json(self) -> Json:
         """The status field `backup`."""
         named = {"last": self.last, "lastTested": self.last_tested}
-        return {
+        return self.outlook.to_json() | {
             name: {"name": backup.meta.name, "time": timestamp(backup.saved_at)}
             for name, backup in named.items()
             if backup is not None and backup.saved_at is not None
@@ -64,12 +73,15 @@ def backup_health(observed: Observation) -> BackupHealth:
         )
     last = _newest(backup for backup in backups if backup.phase is BackupPhase.COMPLETE)
     last_tested = _newest(backup for backup in backups if backup.tested)
-    problem = next(_problems(observed, settings, backups), None)
-    if problem is None:
-        return BackupHealth(
-            last, last_tested, healthy=True, reason=Reason.BACKED_UP, message=_message(last, last_tested)
-        )
-    return BackupHealth(last, last_tested, healthy=False, reason=problem[0], message=problem[1])
+    ahead = outlook(observed, settings, backups)
+    problems = chain(
+        restore_problems(backups),
+        _problems(observed, settings, backups),
+        blocked_backups(observed, backups, missed=ahead.missed),
+        unchecked_store(backups),
+    )
+    reason, message = next(problems, (Reason.BACKED_UP, _message(last, last_tested)))
+    return BackupHealth(last, last_tested, reason is Reason.BACKED_UP, reason, message, backups, ahead)
 
 
 def _problems(
@@ -81,12 +93,15 @@ def _problems(
     except ScheduleError as error:
         yield Reason.INVALID_SCHEDULE, str(error)
         return
-    attempt = max((each for each in backups if each.finished), key=lambda each: each.created, default=None)
+    attempts = (each for each in backups if each.finished and not each.existing_path)
+    attempt = max(attempts, key=lambda each: each.created, default=None)
     if attempt is not None and attempt.phase is BackupPhase.FAILED:
-        yield Reason.BACKUP_FAILED, f"{attempt.meta.name} failed: {attempt.message}"
+        yield Reason.BACKUP_FAILED, f"{attempt.meta.name} failed: {explained(attempt)}"
     last = _newest(backup for backup in backups if backup.phase is BackupPhase.COMPLETE)
     if last is None or last.saved_at is None:
         yield Reason.NO_BACKUP, f"there is no backup yet{_reason(settings, backups)}"
+    elif last.store_name not in {"", settings.store_name}:
+        yield Reason.NO_BACKUP, f"there is no backup in {settings.store_name} yet{_reason(settings, backups)}"
     # The store's clock may be behind.
     elif due is not None and max(last.saved_at, last.slot or last.saved_at) < due:
         message = f"the last backup is from {timestamp(last.saved_at)}, and one was due at {timestamp(due)}"
@@ -104,6 +119,8 @@ def _test_problems(
     judged = _newest(backup for backup in backups if backup.tested is not None)
     if judged is not None and not judged.tested:
         yield Reason.RESTORE_FAILED, f"{judged.meta.name} can't be restored: {judged.message}"
+    if outdated := outdated_test(backups):
+        yield Reason.NOT_TESTED, f"{outdated}; the next scheduled backup will be tested"
     if judged is None or judged.saved_at is None:
         yield Reason.NOT_TESTED, "no backup has had a restore test yet"
         return
@@ -117,7 +134,7 @@ def _reason(settings: BackupSettings, backups: tuple[Backup, ...]) -> str:
     if settings.schedule is not None and settings.suspend:
         return ": backup.suspend is true"
     unfinished = (each for each in backups if each.message and not each.finished)
-    return next((f": {each.meta.name}: {each.message}" for each in unfinished), "")
+    return next((f": {each.meta.name}: {explained(each)}" for each in unfinished), "")
 
 
 def _due(observed: Observation, settings: BackupSettings) -> datetime | None:

@@ -4,7 +4,72 @@ from __future__ import annotations
 
 from tests.mutants.mutation import mutations
 
+_AGENT = "../backup/etcd_backup"
+
 ALL = (
+    *mutations(
+        f"{_AGENT}/compare.py",
+        ("a mismatch of hashes must repeat", "mismatches >= _MISMATCHES", "mismatches"),
+        (
+            "only hashes of one compaction are compared",
+            "(theirs.revision, theirs.compacted) != (ours.revision, ours.compacted)",
+            "False",
+        ),
+        ("a member with other hashes gives no backup", " and len(found.agreeing) >= len(found.differing)", ""),
+        ("a member without hashes is the last choice", "bool(found.agreeing) and ", ""),
+        ("a member without hashes doesn't settle a mismatch", "if not mismatches:", "if True:"),
+        ("a source has the hashes of the majority", "2 * (len(agreeing) + 1) > len(others) + 1", "agreeing"),
+    ),
+    *mutations(
+        f"{_AGENT}/lineage.py",
+        (
+            "a restore hides no cluster from before its source",
+            "not began < each.created <= ended",
+            "each.created > ended",
+        ),
+        ("a restore hides no cluster that was restored", " or each.restored_from or", " or"),
+    ),
+    *mutations(
+        f"{_AGENT}/predecessors.py",
+        ("a name of an earlier cluster isn't used again", "if each.name == path.name]", "if False]"),
+        ("only the lineage is inherited", "(lineage(manifest.path.uid, manifests) & others)", "others"),
+    ),
+    *mutations(
+        f"{_AGENT}/audit.py",
+        ("a lost backup doesn't count as tested", " and each.path not in lost]", "]"),
+        ("a test counts only for its recipients", " and _keys(each) == keys", ""),
+        ("an overwritten backup is lost", "if is_newer else", "if False else"),
+        ("a backup isn't lost because the store fails", "            raise backup.unreadable", "            pass"),
+    ),
+    *mutations(
+        "controllers/backup/store_check.py",
+        ("a missing audit isn't a clean one", 'found["error"] = job.error or LOST', "pass"),
+        ("a pruned backup isn't lost", " and not may_have(audit.unneeded, name)", ""),
+    ),
+    *mutations(
+        "plan/facts/store_check.py",
+        ("a failed check of the store clears no finding", " if not check.error), StoreCheck())", "), StoreCheck())"),
+    ),
+    *mutations(
+        "status/backups.py",
+        ("backups are healthy only if a restore finds them", "        restore_problems(backups),\n", ""),
+        ("backups aren't healthy in an unchecked store", "        unchecked_store(backups),\n", ""),
+        (
+            "backups aren't healthy while one is stuck",
+            "        blocked_backups(observed, backups, missed=ahead.missed),\n",
+            "",
+        ),
+        ("backups aren't healthy by the test of a lost one", "outdated := outdated_test(backups)", "outdated := None"),
+    ),
+    *mutations(
+        "plan/rules/backups.py",
+        (
+            "the backup after a lost one is tested",
+            "if outdated_test(backups) or last_check(backups).lost:",
+            "if False:",
+        ),
+        ("a dismissal causes one backup", "if not any(each.meta.name == name for each in backups):", "if True:"),
+    ),
     *mutations(
         "plan/facts/running_backups.py",
         ("a restore doesn't wait for a backup that fails", "not each.message and ", ""),

@@ -12,8 +12,9 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
+from etcd_backup.audit import Audit
+from etcd_backup.short_audit import short_audit
 from etcd_operator.act.execute import change_object
-from etcd_operator.agent_api import name_set
 from etcd_operator.api.times import timestamp
 from etcd_operator.controllers.backup.reconciler import BackupReconciler
 from etcd_operator.kube.errors import KubeError, NotFound
@@ -183,9 +184,12 @@ class World:
             case 1:
                 return [*done, ended(CHECK, {"restoreTest": restored(self.server.now)})]
             case _:
-                for old in sorted(self.bucket)[:-KEPT]:
+                deleted = sorted(self.bucket)[:-KEPT]
+                for old in deleted:
                     del self.bucket[old]
-                return [*done, ended(PRUNE, {"kept": name_set.encode(self.bucket)})]
+                audit = Audit("", verified=self.server.now).to_json()
+                report = short_audit({"audit": audit, "kept": list(self.bucket), "deleted": deleted, "expired": []})
+                return [*done, ended(PRUNE, json.loads(report))]
 
 
 def manifest(cluster: str, uid: str, name: str, at: datetime) -> Json:

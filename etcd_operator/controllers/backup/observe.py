@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from etcd_operator.agent_api.reports import RestoreTest, SavedBackup, kept_backups, read
+from etcd_operator.agent_api.reports import Audit, Failure, RestoreTest, SavedBackup, kept_backups, read
 from etcd_operator.agent_api.restored import may_be_damage
 from etcd_operator.api.backup import BackupSpec, StoreSpec
 from etcd_operator.kube.errors import NotFound
@@ -40,6 +40,8 @@ if TYPE_CHECKING:
 _CRASHES = 3
 """How often etcd must have exited on the restored data before the backup counts as damaged."""
 
+_STARTS_WITHIN = timedelta(minutes=1)
+
 _TOO_LONG = "it took longer than backup.timeout allows"
 
 
@@ -68,7 +70,7 @@ async def observe_backup(kube: Kube, *, namespace: str, name: str, now: datetime
         pods = await kube.list(Kind.POD, namespace, labels=f"{BACKUP}={backup.meta.uid}")
         found = parse_job(job, pods)
         if not (found.ended or found.error) and not any(parse.has_begun(pod.get("status", {})) for pod in pods):
-            found = replace(found, error=await _warning(kube, namespace, [job, *pods]))
+            found = replace(found, error=await _warning(kube, namespace, [job, *pods]) or _idle(job, pods, now))
         observed = replace(observed, job=found)
     if raw is None:
         return observed
@@ -76,7 +78,7 @@ async def observe_backup(kube: Kube, *, namespace: str, name: str, now: datetime
     settings, uid = cluster.spec.backup, cluster.meta.uid
     store = None if settings is None else await _find(kube, Kind.STORE, namespace, settings.store_name)
     jobs = await kube.list(Kind.JOB, namespace, labels=f"{BACKUP_OF}={uid}")
-    needs_others = observed.job is None or observed.job.kept is not None
+    needs_others = observed.job is None or observed.job.ended
     return replace(
         observed,
         cluster=cluster,
@@ -98,6 +100,18 @@ async def _warning(kube: Kube, namespace: str, objects: Iterable[Json]) -> str:
     events = [event for events in lists for event in events if event.get("reason") != "FailedScheduling"]
     newest = max(events, key=lambda event: event.get("lastTimestamp") or event.get("eventTime") or "", default={})
     return str(newest.get("message", ""))
+
+
+def _idle(job: Json, pods: Sequence[Json], now: datetime) -> str:
+    """Return that nothing happens, if Kubernetes gives no reason for that."""
+    created = job["metadata"].get("creationTimestamp")
+    if created is None or now - datetime.fromisoformat(created) < _STARTS_WITHIN:
+        return ""
+    if job.get("spec", {}).get("suspend"):
+        return f"Job {job['metadata']['name']} is suspended: resume it, or let its queue admit it"
+    if any(pod.get("spec", {}).get("nodeName") for pod in pods):
+        return ""
+    return f"Job {job['metadata']['name']} has no Pod on a node: check the Job controller and the scheduler"
 
 
 async def _find(kube: Kube, kind: Kind, namespace: str, name: str) -> Json | None:
@@ -155,6 +169,8 @@ def parse_job(job: Json, pods: Sequence[Json]) -> BackupJob:
         ended=ended or end is not None,
         succeeded=end == "",
         timed_out=end == _TOO_LONG,
+        audit=read(Audit.parse, pruned),
+        existing_path=(read(Failure.parse, saved) or Failure("")).path,
         pod_ends_by=max(_ends_by(meta.uid, pods), default=None),
     )
 

@@ -74,7 +74,11 @@ def _start(observed: BackupObservation, agent: OperatorImage) -> BackupPlan:
     cluster, name = observed.cluster, observed.spec.cluster_name
     uid = observed.status.get("clusterUID") or observed.backup.meta.labels.get(CLUSTER_UID)
     if uid is not None and (cluster is None or cluster.meta.uid != uid):
-        why = f"its EtcdCluster {name} (UID {uid}) was deleted: `etcd-backup list` shows its backups"
+        folder = f"{observed.namespace}/{name}/{uid}"
+        why = (
+            f"its EtcdCluster {name} (UID {uid}) was deleted: if this backup was taken, it is "
+            f"{folder}/{observed.backup.meta.name}; `etcd-backup list {folder}` shows all"
+        )
         return BackupPlan(BackupPhase.COMPLETE if "path" in observed.status else BackupPhase.FAILED, why)
     if cluster is None or cluster.spec.backup is None or observed.store is None:
         return BackupPlan(BackupPhase.WAITING, _missing(observed))
@@ -159,7 +163,7 @@ def _running(observed: BackupObservation, job: BackupJob, agent: OperatorImage) 
     gone = (
         Delete(Kind.BACKUP, other.meta, f"the retention no longer covers {other.meta.name}")
         for other in observed.siblings
-        if _is_gone(other, observed, job)
+        if is_gone(other, observed, job)
     )
     end = Delete(Kind.JOB, job.meta, f"{observed.backup.meta.name} is complete")
     message = "" if job.kept is not None else job.error
@@ -181,7 +185,7 @@ def _cause(observed: BackupObservation, job: BackupJob) -> str:
     return f"{job.error}; before: {before}" if job.timed_out and before else job.error or LOST
 
 
-def _is_gone(other: Backup, observed: BackupObservation, job: BackupJob) -> bool:
+def is_gone(other: Backup, observed: BackupObservation, job: BackupJob) -> bool:
     """Return whether the retention has kept the backup `other` until the Job of this backup applied it."""
     saved = observed.status.get("createdAt") if job.manifest is None else job.manifest.created_at
     if job.kept is None or saved is None or other.saved_at is None or not other.finished or other.meta.deleting:

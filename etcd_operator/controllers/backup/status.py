@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.times import duration_text, timestamp
 from etcd_operator.controllers.backup.plan import LOST
+from etcd_operator.controllers.backup.store_check import store_check
 
 if TYPE_CHECKING:
     from etcd_operator.agent_api.reports import SavedBackup
@@ -34,6 +35,8 @@ _LASTING = frozenset(
         "revision",
         "etcdVersion",
         "restoreTest",
+        "comparison",
+        "storeCheck",
     }
 )
 """Fields that stay in the status although the Pod that reported them is gone."""
@@ -60,6 +63,9 @@ def build_backup_status(observed: BackupObservation, plan: BackupPlan, blocked: 
         }
         status |= {} if observed.job.manifest is None or phase is BackupPhase.FAILED else _saved(observed.job.manifest)
         status |= {"restoreTest": _restore_test(observed, observed.job)} if plan.has_result else {}
+        if plan.has_result and (check := store_check(observed, observed.job)) is not None:
+            status["storeCheck"] = check
+        status["existingPath"] = observed.job.existing_path if phase is BackupPhase.FAILED else ""
     if phase is BackupPhase.COMPLETE and "restoreTest" not in status:
         status["restoreTest"] = {"result": str(RestoreResult.UNTESTED), "message": message}
     status["conditions"] = _conditions(observed, phase, status, message)
@@ -67,7 +73,9 @@ def build_backup_status(observed: BackupObservation, plan: BackupPlan, blocked: 
 
 
 def _saved(backup: SavedBackup) -> Json:
+    compared = {"agreeing": list(backup.agreeing or ()), "differing": list(backup.differing)}
     return {
+        **({} if backup.agreeing is None else {"comparison": compared}),
         "path": backup.path,
         "clusterID": backup.cluster_id,
         "createdAt": backup.created_at,

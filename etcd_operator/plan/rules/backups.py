@@ -12,11 +12,17 @@ from etcd_operator.api.backup import BackupPhase, RestoreTests
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.store_check import last_check, outdated_test
 from etcd_operator.plan.facts.upgrade_backup import needs_backup, upgrade_backups
 from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.model import REQUEUE_STABLE, Create, Delete, Plan
 from etcd_operator.plan.schedule import CLOCK_TOLERANCE, LONGEST_SPREAD, ScheduleError, due_slot, latest_slot
-from etcd_operator.resources.backup import backup_after_restore, scheduled_backup, upgrade_backup
+from etcd_operator.resources.backup import (
+    backup_after_dismissal,
+    backup_after_restore,
+    scheduled_backup,
+    upgrade_backup,
+)
 from etcd_operator.resources.kinds import Kind
 
 if TYPE_CHECKING:
@@ -43,7 +49,8 @@ def back_up(state: ClusterState) -> Plan | None:
     settings, backups = state.observed.cluster.spec.backup, state.observed.backups
     if settings is None or isinstance(backups, Unknown) or not state.record.accepts_clients:
         return None
-    due = tuple(_after_restore(state, settings, backups)) or _scheduled(state, settings, backups)
+    extra = tuple(_after_restore(state, settings, backups)) or tuple(_after_dismissal(state, settings, backups))
+    due = extra or _scheduled(state, settings, backups)
     steps = (*_clean_up(backups), *due, *_before_upgrade(state, settings))
     if steps:
         return Plan(Action.BACK_UP, "; ".join(step.why for step in steps), state.record, steps)
@@ -77,6 +84,17 @@ def _after_restore(state: ClusterState, settings: BackupSettings, backups: Seque
     body = backup_after_restore(state.identity, cluster_id, state.observed.at, restore_test=tested)
     if all(each.meta.name != body["metadata"]["name"] for each in backups):
         yield Create(Kind.BACKUP, body["metadata"]["name"], body, "the restored cluster has no backup yet")
+
+
+def _after_dismissal(state: ClusterState, settings: BackupSettings, backups: Sequence[Backup]) -> Iterator[Step]:
+    """Back up a cluster whose spec dismisses earlier ones. A restore only learns that from a backup."""
+    if not any(each["uid"] in settings.dismissed_clusters for each in last_check(backups).earlier):
+        return
+    tested = settings.restore_test is not RestoreTests.NEVER
+    body = backup_after_dismissal(state.identity, settings.dismissed_clusters, state.observed.at, restore_test=tested)
+    name = body["metadata"]["name"]
+    if not any(each.meta.name == name for each in backups):
+        yield Create(Kind.BACKUP, name, body, "no backup records backup.dismissedClusters yet")
 
 
 def _scheduled(state: ClusterState, settings: BackupSettings, backups: Sequence[Backup]) -> Iterator[Step]:
@@ -124,9 +142,11 @@ def _retry(last: Backup, now: datetime) -> datetime | None:
 
 
 def _is_tested(settings: BackupSettings, backups: Sequence[Backup], slot: datetime) -> bool:
-    """Whether the backup of `slot` is restored: with Daily, unless one of that day was, and none failed since."""
+    """Whether the backup of `slot` is restored: with Daily, unless one of that day was, and none failed or is lost."""
     if settings.restore_test is not RestoreTests.DAILY:
         return settings.restore_test is RestoreTests.ALWAYS
+    if outdated_test(backups) or last_check(backups).lost:
+        return True
     results = [
         (each.slot or each.saved_at, each.tested)
         for each in backups

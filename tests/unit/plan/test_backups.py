@@ -10,6 +10,7 @@ import pytest
 
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import BlockReason
+from etcd_operator.api.store_check import StoreCheck
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.upgrade_backup import needs_backup
 from etcd_operator.plan.rules.backups import KEPT_FAILURES, back_up
@@ -259,3 +260,19 @@ def test_no_backup_is_created_while_the_upgrade_is_blocked() -> None:
 def test_a_downgrade_needs_no_backup() -> None:
     assert not needs_backup(cluster_state(observed(version="3.5.35")))
     assert needs_backup(cluster_state(upgrading()))
+
+
+@pytest.mark.parametrize(
+    ("found", "tested"), [({}, False), ({"lost": ("old",)}, True), ({"outdated_test": "keys"}, True)]
+)
+def test_the_backup_after_a_loss_is_tested(found, tested):
+    plan = back_up(cluster_state(observed(scheduled(0), scheduled(11, tested=None, check=StoreCheck(**found)))))
+    assert created_body(plan, "EtcdBackup", "orders-20261122-1200")["spec"]["restoreTest"] is tested
+
+
+def test_one_backup_records_that_an_earlier_cluster_is_dismissed():
+    last = scheduled(12, check=StoreCheck(earlier=({"uid": "a1"},)))
+    assert steps(observed(last, dismissedClusters=["other"])) == set()
+    (step,) = steps(observed(last, dismissedClusters=["a1"]))
+    assert step.startswith("create EtcdBackup orders-dismissed-")
+    assert steps(observed(last, a_backup(step.split()[-1]), dismissedClusters=["a1"])) == set()

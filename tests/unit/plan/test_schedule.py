@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from etcd_operator.plan.schedule import LONGEST_SPREAD, ScheduleError, due_slot, latest_slot
+from etcd_operator.plan.schedule import LONGEST_SPREAD, ScheduleError, due_slot, latest_slot, next_start
 
 NOON = datetime(2026, 12, 17, 12, 0, tzinfo=UTC)
 BERLIN = ZoneInfo("Europe/Berlin")
@@ -82,3 +82,15 @@ def test_clusters_with_the_same_schedule_start_at_different_times() -> None:
 def test_a_schedule_that_cannot_be_used_is_explained(schedule: str, zone: str, message: str) -> None:
     with pytest.raises(ScheduleError, match=message):
         latest_slot(schedule, zone, NOON)
+
+
+@pytest.mark.parametrize("schedule", ["30 2 * * *", "*/20 * * * *", "@hourly"])
+@pytest.mark.parametrize("start", ["2026-03-28T22:00:00Z", "2026-10-24T22:00:00Z"])
+def test_the_next_start_is_when_the_next_backup_becomes_due(schedule, start):
+    """Also when daylight saving time begins or ends."""
+    for minutes in range(0, 300, 7):
+        now = datetime.fromisoformat(start) + timedelta(minutes=minutes)
+        upcoming = next_start(schedule, "Europe/Berlin", now, key="a")
+        times = (now, upcoming - timedelta(seconds=1), upcoming)
+        current, before, then = (due_slot(schedule, "Europe/Berlin", time, key="a") for time in times)
+        assert current == before < then

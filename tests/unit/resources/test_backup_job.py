@@ -117,3 +117,10 @@ def test_the_name_of_a_job_fits_into_a_label(backup: str) -> None:
     assert len(name) <= 63
     assert name.replace("-", "").isalnum()
     assert name != job_name(backup, "other")
+
+
+def test_the_job_protects_and_checks_the_backups_of_earlier_clusters():
+    scheduled, manual = containers(job(dismissedClusters=["a1"])), containers(job(scheduled=False))
+    assert {"--replaces=a1", "--inherit"} <= set(scheduled["save"]["args"])
+    assert ["--unique-name" in each["save"]["args"] for each in (scheduled, manual)] == [False, True]
+    assert "--audit=before-migration" in manual["prune"]["args"]

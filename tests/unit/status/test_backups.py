@@ -72,7 +72,7 @@ def test_backup_healthy_says_what_is_wrong(observation: Observation, status: str
 
 def test_the_status_names_the_newest_backup_and_the_newest_that_was_restored() -> None:
     newest = replace(GOOD, meta=replace(GOOD.meta, name="newest"), saved_at=NOW, tested=None)
-    assert status_of(observed(GOOD, newest))["backup"] == {
+    assert status_of(observed(GOOD, newest, schedule=None))["backup"] == {
         "last": {"name": "newest", "time": "2026-11-22T12:00:00Z"},
         "lastTested": {"name": "good", "time": "2026-11-22T11:40:00Z"},
     }

@@ -1,0 +1,90 @@
+"""Why BackupHealthy is false although there are recent backups: one is stuck, or a restore wouldn't find them."""
+
+from __future__ import annotations
+
+import re
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import Reason
+from etcd_operator.plan.facts.store_check import checks, last_check
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+    from typing import Any
+
+    from etcd_operator.api.store_check import StoreCheck
+    from etcd_operator.observation import Backup, Observation
+
+BLOCKED_AFTER = timedelta(seconds=45)
+"""How long a backup may have a problem. Less than a minute, after which the next one may take its place."""
+
+_REMEDIES = {
+    "must specify": "set these in backup.resources",
+    "exceeded quota.*(cpu|memory|ephemeral)": "raise the ResourceQuota, or set lower backup.resources",
+    "exceeded quota.*(storage|persistentvolumeclaims)": "raise the ResourceQuota, or remove backup.storageClassName",
+    "exceeded quota": "raise the ResourceQuota",
+    "(maximum|minimum) .* usage per|limit to request ratio|must be less than or equal to .* limit": (
+        "set backup.resources within the LimitRange"
+    ),
+    "Insufficient |Too many pods": "add a node, or set lower backup.resources.requests",
+    "PersistentVolumeClaim|ephemeral volume|storageclass|free storage": "check backup.storageClassName",
+    "nodes are available|no nodes available": "add a node, or check pod.nodeSelector and pod.tolerations",
+    "service ?account": "check serviceAccountName of the EtcdBackupStore",
+    'secret "|in Secret': "check credentialsSecretName and caSecretName of the EtcdBackupStore",
+    "OOMKilled": "set a higher backup.resources.limits.memory",
+    "ImagePull": "check image.repository and image.pullSecrets, and that nodes can pull the operator's image",
+}
+"""By the words of Kubernetes. The first match counts."""
+
+
+def explained(backup: Backup) -> str:
+    """Return the message of a backup, with the field to set if it comes from Kubernetes."""
+    found = (remedy for words, remedy in _REMEDIES.items() if re.search(words, backup.message, re.IGNORECASE))
+    remedy = next(found, None)
+    return backup.message if remedy is None else f"{backup.message.rstrip('.')}; {remedy}"
+
+
+def blocked_backups(observed: Observation, backups: Sequence[Backup], *, missed: int) -> Iterator[tuple[Reason, str]]:
+    """Yield the backups that don't get on, except those that only wait for another one."""
+    if not observed.cluster.spec.replicas:
+        return
+    for backup in sorted(backups, key=lambda each: each.created):
+        ended = backup.finished or backup.meta.deleting or backup.check is not None
+        has_problem = backup.message and not backup.message.startswith("waits for ")
+        if has_problem and not ended and (missed or observed.at - backup.created >= BLOCKED_AFTER):
+            yield Reason.BACKUP_BLOCKED, f"{backup.meta.name} can't go on: {explained(backup)}"
+
+
+def restore_problems(backups: Sequence[Backup]) -> Iterator[tuple[Reason, str]]:
+    """Yield why a restore without a path wouldn't bring back the last backup."""
+    check = last_check(backups)
+    if check.earlier:
+        yield Reason.EARLIER_BACKUPS, earlier_backups(check)
+    if check.restore_problem:
+        yield Reason.NOT_RESTORABLE, f"a restore without a path wouldn't take the last backup: {check.restore_problem}"
+
+
+def unchecked_store(backups: Sequence[Backup]) -> Iterator[tuple[Reason, str]]:
+    """Yield that the store was never checked, or not after the last two backups."""
+    errors = [check.error for _, check in checks(backups)[-2:]]
+    if errors and all(errors):
+        yield Reason.STORE_NOT_CHECKED, f"the store couldn't be checked after the last backup: {errors[-1]}"
+
+
+def earlier_backups(check: StoreCheck) -> str:
+    """Return what the store has of earlier clusters, and the two ways out."""
+    more = check.earlier_count - len(check.earlier)
+    found = "; ".join((*map(_described, check.earlier), *([f"and {more} more"] if more > 0 else [])))
+    uids = ", ".join(each["uid"] for each in check.earlier)
+    return (
+        f"the store has backups of an earlier cluster with this name, so a restore without a path is refused: {found}. "
+        f"To get that data back, apply an EtcdRestore with this path. If you don't need it, add {uids} to "
+        "backup.dismissedClusters"
+    )
+
+
+def _described(cluster: Mapping[str, Any]) -> str:
+    forms = {"createdAt": "from {}", "revision": "revision {}", "keys": "{} keys when last tested"}
+    known = ", ".join(form.format(cluster[key]) for key, form in forms.items() if key in cluster)
+    return f"{cluster['path']} ({known or 'unreadable'})"

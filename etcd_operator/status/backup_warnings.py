@@ -1,0 +1,88 @@
+"""Warnings about backups: what the last one has found, and what the schedule and the retention do."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.agent_api.retention import GRACE_HOURS
+from etcd_operator.api.conditions import WarningReason
+from etcd_operator.api.times import timestamp
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.store_check import last_check
+from etcd_operator.status.backup_problems import earlier_backups
+from etcd_operator.status.backups import backup_health
+
+if TYPE_CHECKING:
+    from etcd_operator.observation import Backup, Observation
+    from etcd_operator.status.backup_schedule import Outlook
+
+
+def backup_warnings(observed: Observation) -> dict[WarningReason, str]:
+    """Return the warnings by reason. While EtcdBackups can't be read, the saved ones stay."""
+    health = backup_health(observed)
+    check, last = last_check(health.backups), health.last
+    found = {
+        WarningReason.EARLIER_BACKUPS: check.earlier and earlier_backups(check),
+        WarningReason.BACKUPS_LOST: check.lost and f"these backups can't be relied on: {'; '.join(check.lost)}",
+        WarningReason.BACKUP_KEYS_CHANGED: check.other_keys and _other_keys(check.other_keys),
+        WarningReason.BACKUPS_NOT_PRUNED: "; ".join(check.prune_warnings),
+        WarningReason.BACKUPS_MISSED: last and _missed(last, health.outlook),
+        WarningReason.RETENTION_CHANGED: _retention(health.outlook),
+        WarningReason.MEMBER_DATA_DIFFERS: _differing(observed, health.backups),
+        WarningReason.BACKUP_NOT_COMPARED: last and _not_compared(last),
+    }
+    if health.healthy is None:
+        saved = {each["reason"]: each["message"] for each in observed.cluster.status.get("warnings", ())}
+        return {reason: saved[reason] for reason in found if reason in saved}
+    return {reason: str(message) for reason, message in found.items() if message}
+
+
+def _other_keys(count: int) -> str:
+    return (
+        f"{count} backups are encrypted for none of the current encryption.recipients: keep the earlier private keys "
+        "until these backups have expired, and test the new key with `etcd-backup verify --identity`"
+    )
+
+
+def _missed(last: Backup, outlook: Outlook) -> str:
+    """Return the warning. It has no number, because each new message is an event."""
+    if not outlook.missed or last.saved_at is None:
+        return ""
+    return f"times of the schedule have passed without a backup since {timestamp(last.saved_at)}: see BackupHealthy"
+
+
+def _retention(outlook: Outlook) -> str:
+    if not outlook.changed:
+        return ""
+    when = f"with the first backup {GRACE_HOURS} hours after the next one"
+    if outlook.next is not None and outlook.deleted_by is not None:
+        when = f"at {timestamp(outlook.deleted_by)}, after the backup of {timestamp(outlook.next)} has marked them"
+    return f"backup.retention will delete {outlook.expiring} backups {when}: to keep them, raise it before then"
+
+
+def _differing(observed: Observation, backups: tuple[Backup, ...]) -> str:
+    """Return the members whose last comparison failed. A backup doesn't compare all members."""
+    found: dict[str, str] = {}
+    for backup in sorted(backups, key=lambda each: each.saved_at or each.created):
+        found = {member: name for member, name in found.items() if member not in (backup.agreeing or ())}
+        found |= dict.fromkeys(backup.differing, backup.meta.name)
+    names = {
+        hex_id(view.status.member_id): name
+        for name, view in observed.etcd.views.items()
+        if not isinstance(view.status, Unknown)
+    }
+    listed = observed.etcd.members
+    current = found if isinstance(listed, Unknown) else {hex_id(each.id) for each in listed.members}
+    return "; ".join(
+        f"{names.get(member, member)} had other data than the majority when {name} was taken, and its clients may read "
+        "wrong values: delete its PersistentVolumeClaim, then its Pod, and the operator replaces it"
+        for member, name in found.items()
+        if member in current
+    )
+
+
+def _not_compared(last: Backup) -> str:
+    if last.agreeing != ():
+        return ""
+    return f"the source of {last.meta.name} couldn't be compared with another voter: check that backup Pods reach all"
