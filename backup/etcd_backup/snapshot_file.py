@@ -22,6 +22,7 @@ from etcd_backup.pipeline import BLOCK
 from etcd_backup.remote_file import RemoteFile
 from etcd_backup.snapshot import HashCheck, has_hash
 from etcd_operator.agent_api.errors import ErrorCode
+from etcd_operator.etcd import pages
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -97,7 +98,7 @@ class SnapshotFile:
 
     def _look_up(self) -> tuple[int, int, str]:
         """Return size, revision and storage version of a plain file."""
-        file = self._open(bbolt.LARGEST_INDEX)
+        file = self._open(pages.LARGEST_INDEX)
         head = _head(file.read(BLOCK))
         _check_end(head, self.stored.size)
         contents = bbolt.read_contents(cast("BinaryIO", file), head.offset)
@@ -121,7 +122,7 @@ class SnapshotFile:
             raise DamagedError(cause, error.remedy, error.code) from error
 
 
-def _head(first: bytes) -> bbolt.Head:
+def _head(first: bytes) -> pages.Head:
     archives.refuse_other_formats(first)
     if not first:
         raise DamagedError("it is empty")
@@ -131,7 +132,7 @@ def _head(first: bytes) -> bbolt.Head:
     return head
 
 
-def _database(source: Iterator[bytes]) -> tuple[bbolt.Head, Iterator[bytes]]:
+def _database(source: Iterator[bytes]) -> tuple[pages.Head, Iterator[bytes]]:
     """Return what a stream's first block says, and all its blocks, which raise DamagedError if the size doesn't fit."""
     first = next(source, b"")
     head = _head(first)
@@ -148,7 +149,7 @@ def _database(source: Iterator[bytes]) -> tuple[bbolt.Head, Iterator[bytes]]:
     return head, blocks()
 
 
-def _check_end(head: bbolt.Head, size: int) -> None:
+def _check_end(head: pages.Head, size: int) -> None:
     if size < head.size:
         raise DamagedError(f"it is cut off after {size} of {head.size} bytes")
     if size % head.page_size and not has_hash(size):

@@ -77,8 +77,15 @@ def etcd(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("bin") / "etcd"
 
 
+def meta_page(*, pages, transaction):
+    """Return a meta page of bbolt, with its checksum."""
+    fields, checksum = struct.pack("<III28xQQ", 0xED0CDAED, 2, 4096, pages, transaction), 0xCBF29CE484222325
+    for byte in fields:
+        checksum = (checksum ^ byte) * 0x100000001B3 % 2**64
+    return (bytes(16) + fields + struct.pack("<Q", checksum)).ljust(4096, b"\0")
+
+
 @pytest.mark.parametrize("transactions", [(7, 8), (8, 7)])
 def test_the_size_of_the_database_is_that_of_its_pages(tmp_path, etcd, transactions):
-    metas = (struct.pack("<16xI4xI28xQQ", 0xED0CDAED, 4096, 2 * each, each) for each in transactions)
-    database = b"".join(meta.ljust(4096, b"\0") for meta in metas).ljust(2**20, b"\0")
+    database = b"".join(meta_page(pages=2 * each, transaction=each) for each in transactions).ljust(2**20, b"\0")
     assert publish(MEMBER, tmp_path, restored(tmp_path, database=database), etcd=etcd)["databaseBytes"] == 16 * 4096
