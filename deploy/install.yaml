@@ -1154,6 +1154,55 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^([0-9]{1,4}h)?([0-9]{1,4}m)?([0-9]{1,5}s)?$') && self.matches('[1-9]')
                           message: use hours, minutes and seconds, such as 5m or 1h30m
+                maintenance:
+                  description: |-
+                    Lets the operator defragment members, repair a full database, and replace a member with damaged data.
+                    {} enables all of that. Without it, the operator only warns.
+                  type: object
+                  properties:
+                    window:
+                      description: When routine defragmentation and the daily comparison may begin. The default is any time.
+                      type: object
+                      required: [schedule, duration]
+                      properties:
+                        schedule:
+                          description: "When the window opens: five cron fields, @hourly, @daily, @weekly or @monthly."
+                          type: string
+                          maxLength: 200
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([^ ]+( +[^ ]+){4}|@(hourly|daily|weekly|monthly))$')
+                              message: >-
+                                use the five cron fields minute, hour, day of month, month and day of week, such as "0 2
+                                * * *" for 2:00 every day, or one of @hourly, @daily, @weekly and @monthly
+                        duration:
+                          description: How long it stays open.
+                          type: string
+                          maxLength: 20
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,4}h)?([0-9]{1,4}m)?$') && self.matches('[1-9]')
+                              message: use hours and minutes, such as 3h or 1h30m
+                        timeZone:
+                          description: The time zone of the schedule, as an IANA name.
+                          type: string
+                          default: Etc/UTC
+                          minLength: 1
+                          maxLength: 64
+                    defragAbovePercent:
+                      description: A member is defragmented if more than this share of its file, and 100Mi, has been free for a day.
+                      type: integer
+                      default: 50
+                      minimum: 1
+                      maximum: 100
+                    compactOnNoSpace:
+                      description: |-
+                        Whether the operator drops all old revisions when the database is full. Set it to false if an
+                        application reads them.
+                      type: boolean
+                      default: true
+                    replaceCorrupt:
+                      description: Whether the operator replaces a member whose data differs from that of a quorum.
+                      type: boolean
+                      default: true
                 backup:
                   description: |-
                     Where and when the cluster is backed up. Without it there are no backups, which the condition
@@ -1495,6 +1544,46 @@ spec:
                         Claims of earlier attempts whose volumes have all data of the backup. Kept until clients can connect.
                       type: array
                       items: {type: string}
+                maintenance: &maintenance
+                  description: Defragmentations, repairs and comparisons. Saved before each step that depends on it.
+                  type: object
+                  properties:
+                    defragmentation:
+                      description: The running or the last one.
+                      type: object
+                      required: [cause, startedAt, freedBytes]
+                      properties:
+                        cause: {type: string, enum: [Fragmented, Requested, NoSpace]}
+                        startedAt: {type: string, format: date-time}
+                        finishedAt: {type: string, format: date-time}
+                        freedBytes: {type: integer, format: int64, description: On all members together.}
+                        failure: {type: string, description: Why it ended early.}
+                        pending: {type: array, items: {type: string}}
+                        current:
+                          type: object
+                          required: [member, podUID, sizeBytes, since, started]
+                          properties:
+                            member: {type: string}
+                            podUID: {type: string}
+                            sizeBytes: {type: integer, format: int64}
+                            since: {type: string, format: date-time}
+                            started: {type: boolean}
+                    lastRequest: {type: string, description: The last value of the annotation that has started one.}
+                    noSpaceRepairs: {type: array, items: {type: string, format: date-time}}
+                    hashCheck:
+                      description: What comparisons of the members' hashes have shown.
+                      type: object
+                      properties:
+                        triedAt: {type: string, format: date-time}
+                        duringAlarm: {type: boolean}
+                        failure: {type: string, description: Why the last one had no result.}
+                        compared: {type: array, items: {type: string}}
+                        groups: {type: array, items: {type: array, items: {type: string}}, description: "Members by hash, if they differ."}
+                        agreedAt: {type: string, format: date-time, description: When all voters last had the same hash.}
+                        trusted: {type: array, items: {type: string}, description: Members that count for a majority.}
+                        damaged: {type: array, items: {type: string}, description: Members that are being removed.}
+                        repairedAt: {type: string, format: date-time}
+                        unchecked: {type: array, items: {type: string}, description: Members that start without etcd's own check.}
                 membership: &membership
                   description: The members as the operator intends them. Saved before each step that depends on it.
                   type: object
@@ -1522,6 +1611,7 @@ spec:
                           type: string
                           enum: [ScaleDown, DataLost, NodeLost, VolumeChange, ScaleIn, Volume]
                         message: {type: string}
+                        retainVolume: {type: boolean, description: Whether its claim is kept whatever the spec says.}
                         reason: {type: string, description: "Deprecated: use message."}
                     targetVersion:
                       description: The etcd version for new Pods. It changes to spec.version when that is safe.
@@ -1686,6 +1776,7 @@ spec:
                     progress: {type: string}
                     message: {type: string}
                     clusterID: {type: string}
+                    maintenance: *maintenance
                     membership: *membership
                     restore: *restore
                 recovery:

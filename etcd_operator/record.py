@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import astuple, dataclass
+from dataclasses import astuple, dataclass, field
 from datetime import datetime
 from enum import StrEnum
 from typing import TYPE_CHECKING
@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
+from etcd_operator.maintenance_record import Maintenance, maintenance_status, read_maintenance
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -33,6 +34,7 @@ class Removal:
     member: str
     cause: RemovalCause
     message: str
+    retain_volume: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,6 +184,7 @@ class MembershipRecord:
     replaced: tuple[Replaced, ...] = ()
     abandoned: tuple[tuple[str, str], ...] = ()
     rollback: Rollback | None = None
+    maintenance: Maintenance = field(default_factory=Maintenance)
 
     @property
     def rolled_back(self) -> Rollback | None:
@@ -258,7 +261,13 @@ def read_record(status: Json) -> MembershipRecord:
     return MembershipRecord(
         voters=tuple(saved.get("voters", ())),
         joining=tuple(saved.get("joining", ())),
-        removing=removing and Removal(removing["member"], RemovalCause(removing["cause"]), removing["message"]),
+        removing=removing
+        and Removal(
+            removing["member"],
+            RemovalCause(removing["cause"]),
+            removing["message"],
+            removing.get("retainVolume", False),
+        ),
         pending_cleanup=tuple(
             PendingCleanup(each["member"], each["retainVolume"]) for each in saved.get("pendingCleanup", ())
         ),
@@ -278,6 +287,7 @@ def read_record(status: Json) -> MembershipRecord:
         ),
         abandoned=tuple((each["member"], each["node"]) for each in saved.get("abandoned", ())),
         rollback=_rollback(saved["rollback"]) if "rollback" in saved else None,
+        maintenance=read_maintenance(status.get("maintenance", {})),
     )
 
 
@@ -343,6 +353,7 @@ def record_status(record: MembershipRecord) -> Json:
         "clusterID": hex_id(record.cluster_id) if record.cluster_id is not None and record.accepts_clients else None,
         "restore": restore_status(record),
         "membership": membership_status(record),
+        "maintenance": maintenance_status(record.maintenance) or None,
         "inPlace": None if run is None else _in_place_status(run),
     }
     return {name: value for name, value in fields.items() if value is not None}
@@ -395,7 +406,9 @@ def membership_status(record: MembershipRecord) -> Json:
     removing = record.removing
     fields: Json = {
         "joining": list(record.joining),
-        "removing": removing and {"member": removing.member, "cause": str(removing.cause), "message": removing.message},
+        "removing": removing
+        and {"member": removing.member, "cause": str(removing.cause), "message": removing.message}
+        | ({"retainVolume": True} if removing.retain_volume else {}),
         "pendingCleanup": [
             {"member": each.member, "retainVolume": each.retain_volume} for each in record.pending_cleanup
         ],

@@ -49,3 +49,8 @@ def restore_settings(**changes: Any) -> dict[str, Any]:
     settings = {"storeName": "prod", **changes}
     _complete(settings, _schema()["properties"]["bootstrap"]["properties"]["restore"])
     return settings
+
+
+def maintenance_settings(**changes):
+    """Return `spec.maintenance` with the CRD's defaults."""
+    return {"defragAbovePercent": 50, "compactOnNoSpace": True, "replaceCorrupt": True, **changes}

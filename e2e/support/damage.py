@@ -59,6 +59,15 @@ class Volume:
             f": ${{at:?the log does not hold it}}; {script}"
         )
 
+    def damage_database(self, text: str) -> None:
+        """Change the first byte of each `text` in the database, also under a running etcd."""
+        self._run(
+            "db=data/member/snap/db; "
+            f"for at in $(grep --only-matching --byte-offset --text --fixed-strings '{text}' $db | cut -d: -f1); "
+            "do printf '~' | dd of=$db bs=1 seek=$at conv=notrunc status=none; found=1; done; "
+            ": ${found:?the database does not hold it}"
+        )
+
     def take(self, other: Self) -> None:
         """Replace all files with a copy of those in `other`."""
         copy = other._run("tar --warning=no-file-changed --sparse --gzip --create . | base64 --wrap=0")

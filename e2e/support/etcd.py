@@ -9,6 +9,7 @@ from typing import Any, Self, TypeVar
 
 from e2e.support.kube import Kind, Kube
 from e2e.support.waiting import eventually
+from etcd_operator.act.maintenance import compact
 from etcd_operator.etcd.client import Endpoint, MemberList, Status, Tls
 from etcd_operator.etcd.errors import RefusedError, UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
@@ -85,6 +86,10 @@ class Etcd:
             lambda: self._client.get(at, key.encode(), serializable=serializable, within=QUORUM_TIMEOUT)
         )
         return None if read.value is None else read.value.decode()
+
+    def compact(self, revision: int) -> None:
+        """Drop the history before `revision`, and wait until all members have freed its pages."""
+        self._run(compact(self._client, tuple(self.endpoints.values()), revision))
 
     def missing(self, keys: Sequence[str]) -> list[str]:
         """Return the `keys` whose value isn't their own name. If a Writer wrote them, these are the lost writes."""

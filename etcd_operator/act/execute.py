@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
     from etcd_operator.kube.port import Kube
     from etcd_operator.observation import Meta, Observation
-    from etcd_operator.plan.model import Step
+    from etcd_operator.plan.model import EtcdStep, Step
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class Executor:
     observed: Observation
     dry_runs: DryRuns = field(default_factory=DryRuns)
 
-    async def execute(self, step: Step) -> None:
+    async def execute(self, step: Create | Patch | Delete | CreateCA | KeepCA | WriteSecret | EtcdStep) -> None:
         """Carry out `step`. Raises KubeError, and whatever `MembershipExecutor` raises."""
         match step:
             case Patch() | Delete() if step.successor is not None:

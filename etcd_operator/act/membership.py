@@ -71,7 +71,7 @@ class MembershipExecutor:
             case Downgrade():
                 await self.etcd.downgrade(at, step.version, within=CHANGE_WITHIN)
             case DisarmAlarms():
-                await self.etcd.disarm_alarms(at, within=CHANGE_WITHIN)
+                await self.etcd.disarm_alarms(at, only=step.only, within=CHANGE_WITHIN)
 
     def _answering(self, *, or_any: bool) -> list[Endpoint]:
         """Yield the endpoints to try: the leader, then the other healthy members.

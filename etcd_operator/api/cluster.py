@@ -10,6 +10,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Self
 
 from etcd_operator.api.backup import BackupSettings
+from etcd_operator.api.maintenance import MaintenanceSettings
 from etcd_operator.api.pin import Pin
 from etcd_operator.api.sizing import Sizing
 from etcd_operator.api.times import duration
@@ -217,6 +218,7 @@ class ClusterSpec:
     paused: bool
     backup: BackupSettings | None = None
     bootstrap: Bootstrap = Bootstrap()
+    maintenance: MaintenanceSettings | None = None
     sizing: Sizing = field(default_factory=Sizing)
     pins: tuple[Pin, ...] = ()
 
@@ -274,6 +276,7 @@ class ClusterSpec:
             paused=spec["paused"],
             backup=BackupSettings.parse(spec["backup"]) if "backup" in spec else None,
             bootstrap=Bootstrap.parse(spec.get("bootstrap", {})),
+            maintenance=MaintenanceSettings.parse(spec["maintenance"]) if "maintenance" in spec else None,
             pins=(pin,) if pin.is_set else (),
         )
 

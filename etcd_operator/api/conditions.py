@@ -70,7 +70,7 @@ class Action(Word):
     START_CLUSTER = "StartCluster", "The old members have stopped, and the restored ones take their place."
     CANCEL_RESTORE = "CancelRestore", "The EtcdRestore was deleted: the cluster goes back to its old members."
     RETIRE_VOLUMES = "RetireVolumes", "It marks the volumes of a replaced cluster, so that etcd never starts on them."
-    DISARM_ALARMS = "DisarmAlarms", "It clears alarms of etcd that came with the backup."
+    DISARM_ALARMS = "DisarmAlarms", "It clears an alarm whose cause is repaired, or that came with a backup."
     BOOTSTRAP = "Bootstrap", "It waits until the first members agree on a member list."
     RECORD_CLUSTER_ID = "RecordClusterID", "The cluster has bootstrapped, and its ID is saved."
     HIBERNATE = "Hibernate", "It stops all members, because `spec.replicas` is 0."
@@ -96,6 +96,10 @@ class Action(Word):
     SCALE_DOWN = "ScaleDown", "It removes a member, because there are more than `spec.replicas`."
     MOVE_LEADER = "MoveLeader", "It moves leadership away from a cordoned node."
     ROLLING_RESTART = "RollingRestart", "It restarts members with changed settings, one at a time."
+    DEFRAGMENT = "Defragment", "It restarts one member at a time, and etcd defragments before it serves."
+    COMPACT = "Compact", "It compacts all old revisions, because the database has reached its quota."
+    COMPARE_HASHES = "CompareHashes", "It compares the members' data by their hashes."
+    WAIT_FOR_MAINTENANCE = "WaitForMaintenance", "A defragmentation waits, or all changes do while the members differ."
     BACK_UP = "BackUp", "It creates an EtcdBackup, or deletes an old one."
     WAIT_FOR_BACKUP = "WaitForBackup", "An upgrade waits for its backup."
     WAIT_FOR_MEMBERS = "WaitForMembers", "It waits for members that are starting or don't respond."
@@ -112,6 +116,7 @@ WAITING_ACTIONS = frozenset(
         Action.WAIT_FOR_MEMBERS,
         Action.WAIT_FOR_NODE,
         Action.WAIT_FOR_BACKUP,
+        Action.WAIT_FOR_MAINTENANCE,
     }
 )
 """With these, the condition `Progressing` is False."""
@@ -131,6 +136,7 @@ class Reason(Word):
     ALL_HEALTHY = "AllMembersHealthy", "All members are healthy."
     SOME_UNHEALTHY = "MembersUnhealthy", "Some members are unhealthy."
     TOO_FEW = "TooFewMembers", "There are fewer voters than `spec.replicas`, and losing one would lose the quorum."
+    DATA_DIFFERS = "DataDiffers", "The hashes of the members differ."
     ALARM = "AlarmRaised", "etcd has raised an alarm."
     STABLE = "Stable", "Nothing changes."
     RECONCILING = "Reconciling", "The operator changes something."
@@ -162,6 +168,8 @@ class WarningReason(Word):
     MEMORY_LIMIT_TOO_LOW = "MemoryLimitTooLow", "A full database doesn't fit into the memory limit."
     VOLUME_TOO_SMALL = "VolumeTooSmall", "A volume may be full before the quota stops writes."
     QUOTA_ALMOST_FULL = "QuotaAlmostFull", "The database has reached 80% of its quota."
+    FRAGMENTED = "Fragmented", "Much of the database is free space, and the operator doesn't defragment it."
+    HASHES_NOT_COMPARED = "HashesNotCompared", "The last comparison of the members' data had no result."
     UNEVEN_SPREAD = "UnevenSpread", "The loss of one node or zone would cost the quorum."
     RESTORE_IGNORED = "RestoreIgnored", "`bootstrap.restore` was set or changed after the cluster had started."
     UNUSED_VOLUMES = "UnusedVolumes", "A restore has left volumes, which the operator never deletes."
@@ -216,6 +224,8 @@ class BlockReason(Word):
     QUOTA = "QuotaTooSmall", "The database is larger than the requested quota."
     NO_SPACE = "NoSpace", "The database has reached its quota."
     CORRUPT = "CorruptAlarm", "Members have different data."
+    DEFRAGMENTATION = "CannotDefragment", "A defragmentation is needed, but isn't safe."
+    INVALID_WINDOW = "InvalidWindow", "`maintenance.window` never opens."
     CRASHING = "Crashing", "A container keeps exiting."
     CONTAINER_CONFIG_ERROR = "ContainerConfigError", "A container can't be created."
     NODE = "NodeUnavailable", "A node has evicted or rejected a Pod, or doesn't respond."

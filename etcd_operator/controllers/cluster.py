@@ -3,21 +3,25 @@
 from __future__ import annotations
 
 import secrets
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.act.dry_runs import DryRuns
 from etcd_operator.act.execute import Executor
-from etcd_operator.act.membership import MembershipExecutor
+from etcd_operator.act.maintenance import IncomparableError, compact, compare_hashes
+from etcd_operator.act.membership import CHANGE_WITHIN, MembershipExecutor
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.controllers.cluster_metrics import ClusterMetrics
+from etcd_operator.etcd.fence import check_lease
 from etcd_operator.format1 import cluster as format1
+from etcd_operator.observation.findings import Comparison
 from etcd_operator.observe.backups import Backups
 from etcd_operator.observe.cluster import observe
+from etcd_operator.observe.history import History
 from etcd_operator.observe.nodes import Nodes
 from etcd_operator.observe.restore import download_progress
 from etcd_operator.plan.check import ConflictingPlansError
-from etcd_operator.plan.model import Blocker, Create, Delete, MoveLeader, Plan
+from etcd_operator.plan.model import Blocker, Compact, Create, Delete, LongStep, MoveLeader, Plan
 from etcd_operator.plan.planner import plan
 from etcd_operator.plan.unsaved import repair
 from etcd_operator.resources.kinds import Kind
@@ -58,6 +62,7 @@ class ClusterReconciler(Reconciler["Observation"]):
     entropy: Callable[[], bytes] = _entropy
     memory: LastKnownState = field(default_factory=LastKnownState)
     _nodes: Nodes = field(default_factory=Nodes)
+    history: History = field(default_factory=History)
     _backups: Backups = field(default_factory=Backups)
     _dry_runs: DryRuns = field(init=False)
     _unsaved_nodes: dict[str, str] = field(default_factory=dict)
@@ -73,7 +78,8 @@ class ClusterReconciler(Reconciler["Observation"]):
 
     async def observe(self) -> Observation:
         """See `Reconciler.observe`."""
-        return await observe(
+        results = self.history.results()
+        observed = await observe(
             self.kube,
             self._nodes,
             self.etcd,
@@ -85,6 +91,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             progress=self.progress,
             highest=self.memory.expected,
         )
+        return replace(observed, findings=self.history.learn(observed, results))
 
     def decide(self, observed: Observation, *, restricted: bool) -> Decision:
         """See `Reconciler.decide`. If `restricted`, only the steps of `plan.unsaved` are planned."""
@@ -109,6 +116,9 @@ class ClusterReconciler(Reconciler["Observation"]):
 
     async def execute(self, observed: Observation, step: Step) -> None:
         """See `Reconciler.execute`."""
+        if isinstance(step, LongStep):
+            await self._execute_long(observed, step)
+            return
         if isinstance(step, MoveLeader):
             self._metrics.expect_leader(step.member_id)
         try:
@@ -117,6 +127,19 @@ class ClusterReconciler(Reconciler["Observation"]):
         finally:
             if isinstance(step, Create | Delete) and step.kind is Kind.BACKUP:
                 self._backups.forget()
+
+    async def _execute_long(self, observed: Observation, step: LongStep) -> None:
+        members = [observed.etcd.endpoints[name] for name in step.members]
+        if isinstance(step, Compact):
+            check_lease(self.remaining, within=CHANGE_WITHIN, what="Compact")
+            await compact(self.etcd, members, step.revision)
+            self.history.compacted = step.revision
+            return
+        after = observed.cluster.record.maintenance.hashes
+        try:
+            self.history.comparison = Comparison(after, await compare_hashes(self.etcd, members))
+        except IncomparableError as error:
+            self.history.comparison = Comparison(after, failure=str(error))
 
     def report(self, observed: Observation, status: Json, *, saved: bool) -> None:
         """See `Reconciler.report`."""

@@ -6,7 +6,7 @@ All label values are words of a fixed list. No label names a member, because mem
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.backup import RestoreTests
@@ -14,9 +14,10 @@ from etcd_operator.api.conditions import ConditionType
 from etcd_operator.etcd.client import CORRUPT, NO_SPACE
 from etcd_operator.observation import Unknown
 from etcd_operator.pki import expires_at
+from etcd_operator.plan.facts.space import DAY
+from etcd_operator.resources import admitted
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.secret import CERTIFICATE, PEER_CERTIFICATE, SERVER_CERTIFICATE
-from etcd_operator.resources.tuning import tuning
 from etcd_operator.status import health
 from etcd_operator.status.backups import backup_health
 
@@ -60,6 +61,7 @@ class ClusterMetrics:
             **_present(_of_status(metrics, observed, status)),
             **_present(_of_databases(metrics, observed)),
             **_present(_of_certificates(metrics, observed)),
+            **_present(_of_maintenance(metrics, observed)),
         }
         for gauge, *labels in self._values.keys() - values.keys():
             gauge.remove(*cluster, *labels)
@@ -117,11 +119,26 @@ def _of_databases(metrics: Metrics, observed: Observation) -> Samples:
         yield (metrics.database_bytes,), max(each.db_size for each in statuses)
         yield (metrics.in_use_bytes,), max(each.db_size_in_use for each in statuses)
         yield from (((metrics.alarm, name), int(name in observed.etcd.alarms)) for name in (NO_SPACE, CORRUPT))
-    spec, claims = observed.cluster.spec, (observed.claims.get(name) for name in observed.cluster.record.voters)
-    volume = min((claim.capacity for claim in claims if claim is not None and claim.capacity), default=None)
-    yield (metrics.volume_bytes,), volume
-    if statuses:
-        yield (metrics.quota_bytes,), tuning(replace(spec, storage=replace(spec.storage, volume_bytes=volume))).quota
+    voters = observed.cluster.record.voters
+    volumes = (observed.claims[name].capacity for name in voters if name in observed.claims)
+    quotas = (admitted.quota(observed.pods[name].admitted) for name in voters if name in observed.pods)
+    yield (metrics.volume_bytes,), min(filter(None, volumes), default=None)
+    yield (metrics.quota_bytes,), min(filter(None, quotas), default=None)
+
+
+def _of_maintenance(metrics: Metrics, observed: Observation) -> Samples:
+    maintenance = observed.cluster.record.maintenance
+    last, hashes = maintenance.round, maintenance.hashes
+    for gauge, time in (
+        (metrics.defragmented, None if last is None else last.finished_at),
+        (metrics.hashes_agreed, hashes.agreed_at),
+        (metrics.damage_repaired, hashes.repaired_at),
+    ):
+        yield (gauge,), None if time is None else time.timestamp()
+    yield (metrics.freed_bytes,), None if last is None else last.freed
+    yield (metrics.data_differs,), int(bool(hashes.groups)) if hashes.compared else None
+    if observed.cluster.spec.maintenance is not None:
+        yield (metrics.no_space_repairs,), sum(observed.at - time < DAY for time in maintenance.repairs)
 
 
 def _of_certificates(metrics: Metrics, observed: Observation) -> Samples:

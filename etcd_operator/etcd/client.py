@@ -175,8 +175,12 @@ class EtcdClient(Protocol):
         """
         ...
 
-    async def disarm_alarms(self, at: Endpoint, *, within: float) -> None:
-        """Clear all alarms, also those of members that no longer exist. etcd raises NOSPACE again if it has to."""
+    async def disarm_alarms(self, at: Endpoint, *, only: str | None = None, within: float) -> None:
+        """Clear all alarms, or `only` one kind, also those of members that no longer exist. etcd may raise it again."""
+        ...
+
+    async def compact(self, at: Endpoint, revision: int, *, within: float) -> None:
+        """Drop the history before `revision` on all members, and return when this one has freed the pages."""
         ...
 
     async def hash_kv(self, at: Endpoint, revision: int, *, within: float) -> KeyspaceHash:

@@ -57,6 +57,7 @@ _MEMBER_ADD = _Call("/etcdserverpb.Cluster/MemberAdd", rpc_pb2.MemberAddResponse
 _MEMBER_REMOVE = _Call("/etcdserverpb.Cluster/MemberRemove", rpc_pb2.MemberRemoveResponse, changes=True)
 _MEMBER_PROMOTE = _Call("/etcdserverpb.Cluster/MemberPromote", rpc_pb2.MemberPromoteResponse, changes=True)
 _RANGE = _Call("/etcdserverpb.KV/Range", rpc_pb2.RangeResponse)
+_COMPACT = _Call("/etcdserverpb.KV/Compact", rpc_pb2.CompactionResponse, changes=True)
 _PUT = _Call("/etcdserverpb.KV/Put", rpc_pb2.PutResponse, changes=True)
 
 
@@ -151,17 +152,23 @@ class GrpcEtcdClient:
         request = rpc_pb2.DowngradeRequest(action=action, version=version or "")
         await self._change(at, _DOWNGRADE, request, within=within)
 
-    async def disarm_alarms(self, at: Endpoint, *, within: float) -> None:
+    async def disarm_alarms(self, at: Endpoint, *, only: str | None = None, within: float) -> None:
         """Maintenance.Alarm, once for the list and once for each alarm."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + within
         response = await self._change(at, _ALARM, rpc_pb2.AlarmRequest(), within=within)
         _require(at, _ALARM, response.header)
         for found in response.alarms:
+            if only not in (None, rpc_pb2.AlarmType.Name(found.alarm)):
+                continue
             request = rpc_pb2.AlarmRequest(
                 action=rpc_pb2.AlarmRequest.DEACTIVATE, memberID=found.memberID, alarm=found.alarm
             )
             await self._ask(at, _ALARM, request, within=deadline - loop.time())
+
+    async def compact(self, at: Endpoint, revision: int, *, within: float) -> None:
+        """KV.Compact, physical."""
+        await self._change(at, _COMPACT, rpc_pb2.CompactionRequest(revision=revision, physical=True), within=within)
 
     async def hash_kv(self, at: Endpoint, revision: int, *, within: float) -> KeyspaceHash:
         """Maintenance.HashKV."""

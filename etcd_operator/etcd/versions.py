@@ -123,6 +123,14 @@ def known_issue(version: Version) -> str | None:
     return None
 
 
+def defragmentation_defect(version: Version) -> str | None:
+    """Return why this release must not defragment, even with `allowUnsafeVersion`; None if it may."""
+    for defect in DEFECTS:
+        if "defragment" in defect.what and version.minor == defect.fixed.minor and version < defect.fixed:
+            return f"with etcd {version} {defect.what}: set version to {NEWEST[version.minor]}"
+    return None
+
+
 def upgrade_path_problem(running: Collection[Version], target: Version) -> str | None:
     """Return why members that run these versions can't change to `target`, and what to write instead, or None.
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.reports import RestoreReports, RestoreTest, SavedBackup
 from etcd_operator.api.backup import BackupPhase
+from etcd_operator.observation.findings import Findings
 from etcd_operator.observation.pod import Cause as Cause
 from etcd_operator.observation.pod import Meta as Meta
 from etcd_operator.observation.pod import Pod as Pod
@@ -372,6 +373,7 @@ class Observation:
     volume_pods: Mapping[str, RestorePod] = field(default_factory=dict)
     kept_cas: Mapping[str, Secret] = field(default_factory=dict)
     source_backup: Backup | Unknown | None = None
+    findings: Findings = field(default_factory=Findings)
     running_backups: tuple[Backup, ...] | Unknown = ()
 
     def node_of_missing_pod(self, member: str) -> Node | None:

@@ -48,10 +48,16 @@ class Cause(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """Why a Pod or a claim has a problem. The message is that of Kubernetes."""
+    """Why a Pod or a claim has a problem. The message is that of Kubernetes.
+
+    `revision` is that of a database which the start check has found too old. `differs` is whether etcd has exited
+    because a peer has other data.
+    """
 
     cause: Cause
     message: str
+    revision: int | None = None
+    differs: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +104,11 @@ class Pod:
     pending_since: datetime | None = None
     traffic_stopped_at: datetime | None = None
     admitted: Json = field(default_factory=dict, compare=False, repr=False)
+
+    @property
+    def fails_initial_check(self) -> bool:
+        """Whether etcd doesn't start because a peer has other data. Either of them may be the damaged one."""
+        return self.problem is not None and self.problem.differs
 
     @property
     def receives_traffic(self) -> bool:

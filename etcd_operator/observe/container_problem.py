@@ -33,6 +33,8 @@ CONFIG_TROUBLE = frozenset({"CreateContainerConfigError", "CreateContainerError"
 NOT_NAMED = "couldn't find local name"
 """etcd's message on an empty directory if `--initial-cluster` doesn't name the member."""
 
+_DIFFERS = "found data inconsistency with peers"
+
 
 def container_problem(container: Json) -> Problem | None:
     """Return what keeps the container with this status from running; None if nothing does."""
@@ -49,7 +51,8 @@ def container_problem(container: Json) -> Problem | None:
         return Problem(Cause.IMAGE, f"{container['image']}: {waiting.get('message', reason)}")
     if reason in CONFIG_TROUBLE:
         return Problem(Cause.CONTAINER_CONFIG, said)
-    return Problem(Cause.CRASHING, _end(name, ended)) if ended.get("exitCode") else None
+    differs = name == ETCD_CONTAINER and _DIFFERS in how_it_ended({"exitCode": 0, **ended})
+    return Problem(Cause.CRASHING, _end(name, ended), differs=differs) if ended.get("exitCode") else None
 
 
 def _end(container: str, ended: Json) -> str:
@@ -70,7 +73,7 @@ def _of_data(container: str, ended: Json, words: str) -> Problem | None:
     """
     message = ended.get("message", "")
     if container == START_CHECK_CONTAINER and ended.get("exitCode") == ExitCode.DATA_LOST:
-        return Problem(Cause.DATA_LOST, _verdict(message))
+        return _verdict(message)
     if container != ETCD_CONTAINER:
         return None
     if START_COMMAND in words and "no such file" in words.lower():
@@ -81,6 +84,8 @@ def _of_data(container: str, ended: Json, words: str) -> Problem | None:
     return Problem(Cause.DATA_CORRUPTED, damaged) if damaged else None
 
 
-def _verdict(message: str) -> str:
+def _verdict(message: str) -> Problem:
     verdict = verdict_of(message)
-    return printable(verdict.message) if verdict else "the start check found no data"
+    if verdict is None:
+        return Problem(Cause.DATA_LOST, "the start check found no data")
+    return Problem(Cause.DATA_LOST, printable(verdict.message), revision=verdict.revision)

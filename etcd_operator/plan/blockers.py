@@ -6,20 +6,23 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.cluster import Resize
 from etcd_operator.api.conditions import BlockReason
-from etcd_operator.etcd.client import CORRUPT, NO_SPACE
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import may_remove_dead, needed_to_add, quorum
 from etcd_operator.observation import Cause, Unauthorized, Unknown
 from etcd_operator.plan.facts.credentials import may_bootstrap, unusable_cas
+from etcd_operator.plan.facts.hashes import hash_blockers
 from etcd_operator.plan.facts.images import wrong_images
 from etcd_operator.plan.facts.loss import loss
+from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
 from etcd_operator.plan.facts.restarts import all_fail, not_ready_reason, too_large_database
 from etcd_operator.plan.facts.restore import restore_blockers
 from etcd_operator.plan.facts.rollback import rollback_blockers
+from etcd_operator.plan.facts.space import space_blockers
 from etcd_operator.plan.facts.upgrade_backup import failed_backup, needs_backup
 from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.facts.volumes import volume_mismatch
+from etcd_operator.plan.facts.window import window_blockers
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.names import member_of, peer_url
 from etcd_operator.resources.quantity import quantity, whole_number
@@ -55,7 +58,14 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
     """Return why the cluster doesn't match the spec: problems of the cluster first, then those of each member."""
     # The member list of a rolled back cluster may be outdated, and advice that follows from it wrong.
     of_membership = () if state.record.rolled_back else _of_membership(state)
-    return (*rollback_blockers(state), *_of_cas(state), *restore_blockers(state), *of_membership, *_of_members(state))
+    return (
+        *rollback_blockers(state),
+        *_of_cas(state),
+        *restore_blockers(state),
+        *of_membership,
+        *_of_members(state),
+        *window_blockers(state),
+    )
 
 
 def _of_cas(state: ClusterState) -> Iterator[Blocker]:
@@ -91,7 +101,8 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
         yield _outdated_record(state, membership) or _unmanaged_member(membership)
         return
     if state.record.accepts_clients:
-        yield from _of_alarms(state)
+        yield from space_blockers(state, membership)
+        yield from hash_blockers(state, membership)
     yield from _of_quorum(state, membership)
     yield from _of_version(state, membership)
     yield from wrong_images(state, membership).values()
@@ -147,23 +158,6 @@ def _unmanaged_member(membership: Membership) -> Blocker:
         f"remove {first}"
     )
     return Blocker("change the members", BlockReason.UNMANAGED_MEMBER, message)
-
-
-def _of_alarms(state: ClusterState) -> Iterator[Blocker]:
-    """Report etcd's alarms, which only a user can clear."""
-    alarms = state.observed.etcd.alarms
-    if NO_SPACE in alarms:
-        message = (
-            "the database has reached etcd.quota, and etcd accepts only reads and deletions (alarm NOSPACE): delete "
-            "keys, compact, defragment each member, then disarm the alarm"
-        )
-        yield Blocker("accept writes", BlockReason.NO_SPACE, message)
-    if CORRUPT in alarms:
-        message = (
-            "members have different data (alarm CORRUPT): compare their hashes, replace the one that differs from the "
-            "majority, then disarm the alarm"
-        )
-        yield Blocker("return consistent data", BlockReason.CORRUPT, message)
 
 
 def _of_quorum(state: ClusterState, membership: Membership) -> Iterator[Blocker]:
@@ -273,8 +267,13 @@ def _runs(state: ClusterState, member: str) -> bool:
 def _of_members(state: ClusterState) -> Iterator[Blocker]:
     leaving = state.record.removing
     for member in state.record.all_members:
-        if member not in state.record.held and (leaving is None or member != leaving.member):
+        if member not in _of_rollback(state) and (leaving is None or member != leaving.member):
             yield from _of_member(state, member)
+
+
+def _of_rollback(state: ClusterState) -> tuple[str, ...]:
+    """Return the members that don't run because of a rollback, which has its own blocker."""
+    return (*state.record.held, *(outdated(state) if state.record.rolled_back else ()))
 
 
 def _suffices(state: ClusterState, claim: Claim) -> bool:

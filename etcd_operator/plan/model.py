@@ -177,9 +177,27 @@ class Downgrade:
 
 @dataclass(frozen=True, slots=True)
 class DisarmAlarms:
-    """Clear all alarms of etcd. `member` leads."""
+    """Clear all alarms of etcd, or `only` one kind. `member` leads."""
 
     member: str
+    why: str
+    only: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Compact:
+    """Compact up to `revision`, and wait for all `members`. A later observation has the result."""
+
+    members: tuple[str, ...]
+    revision: int
+    why: str
+
+
+@dataclass(frozen=True, slots=True)
+class CompareHashes:
+    """Compare the hashes of `members`. A later observation has the result."""
+
+    members: tuple[str, ...]
     why: str
 
 
@@ -187,7 +205,10 @@ MembershipChange = AddLearner | Promote | Remove
 
 EtcdStep = MembershipChange | MoveLeader | Downgrade | DisarmAlarms
 
-Step = Create | Patch | Delete | CreateCA | KeepCA | WriteSecret | EtcdStep
+LongStep = Compact | CompareHashes
+"""These may take minutes, so they continue beside later reconciles."""
+
+Step = Create | Patch | Delete | CreateCA | KeepCA | WriteSecret | EtcdStep | LongStep
 """Steps on etcd run only if its member list is still the one that was observed."""
 
 

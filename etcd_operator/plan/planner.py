@@ -21,24 +21,26 @@ next reconcile can act on it.
 | 12 | select_members | who joins and who is removed is saved before the first step for it |
 | 13 | set_version | the version of new Pods is saved before one is created |
 | 14 | forget_abandoned | it only ends a warning |
+| 15 | record_hashes | a damaged member is named before it is removed |
+| 16 | advance_round | whose turn it is to defragment is saved before its Pod is deleted |
 
 Otherwise these rules act together. A step that Kubernetes rejects for one of them doesn't stop the others. Each looks
 only at what was observed, and none relies on another one's step in the same plan.
 
 | priority | rule | what it waits for |
 | --- | --- | --- |
-| 15 | clean_up | etcd no longer lists the member |
-| 16 | apply_objects | nothing |
-| 17 | write_secrets | the CA of each certificate |
-| 18 | set_claim_owner | nothing |
-| 19 | expand_volumes | the previous volume |
-| 20 | restore_first_member | the claim of the member |
-| 21 | disarm_alarms | a leader |
-| 22 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
-| 23 | ensure_pods | the Service, Secret and claim of the member |
-| 24 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
-| 25 | back_up | nothing: Jobs take the backups |
-| 26 | retire_volumes | a claim of the restored cluster is labelled with its ID |
+| 17 | clean_up | etcd no longer lists the member |
+| 18 | apply_objects | nothing |
+| 19 | write_secrets | the CA of each certificate |
+| 20 | set_claim_owner | nothing |
+| 21 | expand_volumes | the previous volume |
+| 22 | restore_first_member | the claim of the member |
+| 23 | disarm_alarms | a leader |
+| 24 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
+| 25 | ensure_pods | the Service, Secret and claim of the member |
+| 26 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
+| 27 | back_up | nothing: Jobs take the backups |
+| 28 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
 With nothing else to do, keep_client_ca updates the copy of the client CA.
 
@@ -62,6 +64,8 @@ from etcd_operator.plan.rollback import contain_rollback
 from etcd_operator.plan.rules.backups import back_up
 from etcd_operator.plan.rules.certificates import keep_client_ca, write_secrets
 from etcd_operator.plan.rules.cleanup import clean_up
+from etcd_operator.plan.rules.corruption import record_hashes
+from etcd_operator.plan.rules.defragmentation import advance_round
 from etcd_operator.plan.rules.desired_members import select_members, sync_membership
 from etcd_operator.plan.rules.lifecycle import initialize, record_cluster_id, stay_hibernated, stop_all
 from etcd_operator.plan.rules.objects import add_to_service, apply_objects, expand_volumes, set_claim_owner
@@ -125,6 +129,8 @@ ALONE: tuple[Callable[[ClusterState], Plan | None], ...] = (
     select_members,
     set_version,
     forget_abandoned,
+    record_hashes,
+    advance_round,
 )
 
 TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (

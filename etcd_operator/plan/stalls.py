@@ -55,7 +55,7 @@ def with_stall(observed: Observation, plan: Plan) -> Plan:
 
 def _usual(observed: Observation, plan: Plan) -> timedelta:
     spec = observed.cluster.spec
-    if plan.action is Action.WAIT_FOR_BACKUP and spec.backup is not None:
+    if plan.action in {Action.WAIT_FOR_BACKUP, Action.WAIT_FOR_MAINTENANCE} and spec.backup is not None:
         return STALLED_AFTER + spec.backup.timeout
     return STALLED_AFTER + timedelta(seconds=max(spec.sizing.database, plan.record.restored_bytes) / SLOWEST_COPY)
 

@@ -30,6 +30,9 @@ CREATED_FOR = f"{GROUP}/created-for"
 MARKED = f"{GROUP}/marked"
 """The annotation of a replaced cluster's claim on whose volume etcd can't start."""
 
+DEFRAGMENT = f"{GROUP}/defragment"
+"""The annotation with which a user asks for a defragmentation. Each new value starts one."""
+
 ACCEPT_ROLLBACK = f"{GROUP}/accept-rollback"
 """The annotation with which a user accepts a rollback. Its value is when that was detected, so it accepts no other."""
 

@@ -15,6 +15,7 @@ from etcd_operator.resources.quantity import amount
 from etcd_operator.resources.secret import (
     CLIENT_CA,
     INITIAL_CLUSTER,
+    MINIMUM_REVISION,
     PEER_CA,
     PEER_CERTIFICATE,
     PEER_KEY,
@@ -24,7 +25,9 @@ from etcd_operator.resources.secret import (
 from etcd_operator.resources.security import security_context
 from etcd_operator.resources.settings import APPLIED_SETTINGS, applied_settings
 from etcd_operator.resources.start import FirstStart, InitialClusterState, Restart
+from etcd_operator.resources.start_options import with_start_options
 from etcd_operator.resources.tuning import heap_limit, tuning
+from etcd_operator.startcheck.check import MINIMUM_REVISION_VARIABLE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -111,7 +114,7 @@ def member_pod(
     body = _body(identity, spec, member, start, start_check)
     body["metadata"]["annotations"][APPLIED_SETTINGS] = applied_settings(spec)
     body["spec"] |= placement(identity, spec, leaving)
-    return body
+    return with_start_options(body, spec, start) if isinstance(start, Restart) else body
 
 
 def _body(
@@ -239,7 +242,7 @@ def _start_check(
         **_container(spec, START_CHECK_CONTAINER, start_check.reference, start_check.pull_policy),
         "command": ["python3", "-I", "-m", "etcd_operator.startcheck"],
         "args": [*args, *_peer_arguments(identity, spec.tls, member, start)],
-        "env": _initial_cluster(member, start),
+        "env": [*_initial_cluster(member, start), *_minimum_revision(spec, member)],
         "volumeMounts": [VOLUME_MOUNT, files] if _needs_peer_certificate(spec.tls, start) else [VOLUME_MOUNT],
     }
 
@@ -305,6 +308,12 @@ def _initial_cluster(member: str, start: FirstStart | Restart) -> list[Json]:
         return []
     source = {"secretKeyRef": {"name": member, "key": INITIAL_CLUSTER}}
     return [{"name": INITIAL_CLUSTER_VARIABLE, "valueFrom": source}]
+
+
+def _minimum_revision(spec: ClusterSpec, member: str) -> list[Json]:
+    """Return the variable with the revision below which the volume is from an earlier time."""
+    source = {"secretKeyRef": {"name": member, "key": MINIMUM_REVISION, "optional": True}}
+    return [] if spec.maintenance is None else [{"name": MINIMUM_REVISION_VARIABLE, "valueFrom": source}]
 
 
 def _probe(path: str, *, every: int, timeout: int, failures: int) -> Json:

@@ -23,6 +23,9 @@ While it includes the member, the member may start on an empty data directory. O
 the operator replaces it with `names.BOOTSTRAP_DISABLED`.
 """
 
+MINIMUM_REVISION, MINIMUM_REVISION_AT = "minimum-revision", "minimum-revision-at"
+"""In a member's Secret: a revision that its database certainly has, and when that was saved."""
+
 CERTIFICATE, KEY, CA_BUNDLE = "tls.crt", "tls.key", "ca.crt"
 
 ENDPOINTS = "endpoints"

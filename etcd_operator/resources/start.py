@@ -37,7 +37,9 @@ class Restart:
     """A start on existing data. The Pod can't start etcd on an empty data directory.
 
     The link on the volume ensures that at no cost. With `check_volume`, the start check runs first and reports what is
-    wrong with the volume. That is used after a Pod failed to start.
+    wrong with the volume. That is used after a Pod failed to start. start_options.py explains the other two.
     """
 
     check_volume: bool = False
+    defragment: bool = False
+    skip_initial_check: bool = False

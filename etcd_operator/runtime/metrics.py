@@ -50,6 +50,12 @@ class Metrics:
         self.in_use_bytes = gauge("database_in_use_bytes", "The largest database without its free pages")
         self.quota_bytes = gauge("quota_bytes", "The smallest quota of a voter")
         self.volume_bytes = gauge("volume_size_bytes", "The smallest volume of a voter")
+        self.defragmented = gauge("last_defragmentation_timestamp_seconds", "When the last defragmentation ended")
+        self.freed_bytes = gauge("defragmentation_freed_bytes", "What it has freed on all members together")
+        self.no_space_repairs = gauge("no_space_repairs", "How often the operator has repaired NOSPACE within a day")
+        self.data_differs = gauge("data_differs", "1 while the hashes of the members differ. Absent until compared")
+        self.hashes_agreed = gauge("hashes_agreed_timestamp_seconds", "When all voters last had the same hash")
+        self.damage_repaired = gauge("damaged_member_timestamp_seconds", "When a damaged member was last replaced")
         self.certificate_expiry = gauge(
             "certificate_expiry_timestamp_seconds",
             "When the first certificate of a kind expires: peer-ca, client-ca, peer, server, client or operator",

@@ -25,6 +25,7 @@ from etcd_operator.plan.model import (
     CreateCA,
     Delete,
     KeepCA,
+    LongStep,
     ObjectReference,
     Patch,
     WriteSecret,
@@ -172,7 +173,7 @@ class Reconciler(ABC, Generic[Observed]):
         known = {block.action for block in self._backoff.blocks(self.timer())}
         message = "the API server has not answered yet: an admission webhook may be slow"
         for key in self._steps.slow(self.timer()):
-            if (what := _action(key)) not in known:
+            if (what := _action(key)) not in known and key[1] != _ALL_MEMBERS:
                 yield Blocker(what, BlockReason.API_SERVER, message)
 
     def _unsaved_notes(self, decision: Decision, blocked: tuple[Blocker, ...]) -> list[Note]:
@@ -204,7 +205,7 @@ class Reconciler(ABC, Generic[Observed]):
         for key, step in due.items():
             stops = isinstance(step, Delete) and step.kind is Kind.POD
             self._steps.start(key, self._try(observed, step), now, stops_pod=stops)
-        slow = {key for key, step in due.items() if isinstance(step, _ON_KUBERNETES)}
+        slow = {key for key, step in due.items() if isinstance(step, _ON_KUBERNETES | LongStep)}
         await asyncio.gather(
             self._steps.wait(due.keys() - slow, within=None),
             self._steps.wait(slow, within=ANSWER_WITHIN),
@@ -250,6 +251,8 @@ class Reconciler(ABC, Generic[Observed]):
         return True
 
 
+_ALL_MEMBERS = "the data of all members"
+
 _ON_KUBERNETES = Create | Patch | Delete | CreateCA | KeepCA | WriteSecret
 
 
@@ -264,7 +267,7 @@ def _key(step: Step) -> tuple[str, str]:
         if isinstance(step, Patch | Delete) and step.successor is not None:
             return "Restart", step.name
         return type(step).__name__, f"{changed.kind} {changed.name}"
-    return type(step).__name__, step.member
+    return type(step).__name__, _ALL_MEMBERS if isinstance(step, LongStep) else step.member
 
 
 _VERBS = {

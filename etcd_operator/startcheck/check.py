@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import sys
 from contextlib import suppress
 from dataclasses import dataclass
@@ -22,6 +23,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 TERMINATION_LOG = Path("/dev/termination-log")
+
+MINIMUM_REVISION_VARIABLE = "MINIMUM_REVISION"
+"""The environment variable with a revision that the member's database certainly had."""
 
 
 class ExitCode(IntEnum):
@@ -39,14 +43,16 @@ class ExitCode(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The result of the check, with a message for users."""
+    """The result of the check, with a message for users. `revision` is that of a database that is too old."""
 
     code: ExitCode
     message: str
+    revision: int | None = None
 
     def to_json(self) -> str:
         """Return the container's termination message, a single line."""
-        return json.dumps({"verdict": self.code.word, "message": self.message})
+        found = {} if self.revision is None else {"revision": self.revision}
+        return json.dumps({"verdict": self.code.word, "message": self.message, **found})
 
 
 def verdict_of(termination_message: str) -> Verdict | None:
@@ -54,7 +60,10 @@ def verdict_of(termination_message: str) -> Verdict | None:
     try:
         found = json.loads(termination_message)
         code = next(code for code in ExitCode if code.word == found["verdict"])
-        return Verdict(code, str(found["message"]))
+        revision = found.get("revision")
+        return Verdict(
+            code, str(found["message"]), revision if type(revision) is int and 0 < revision < 2**63 else None
+        )
     except (ValueError, KeyError, TypeError, StopIteration, RecursionError):
         return None
 
@@ -118,6 +127,14 @@ def check(
     return Verdict(ExitCode.PASSED, f"{member} starts for the first time")
 
 
+def too_old(member: str, revision: int | None, *, minimum: int) -> Verdict | None:
+    """Return the verdict for a database from an earlier time. Its member has forgotten writes that it acknowledged."""
+    if revision is None or revision >= minimum:
+        return None
+    message = f"the volume of {member} is from an earlier time: it has revision {revision}, but had reached {minimum}"
+    return Verdict(ExitCode.DATA_LOST, message, revision)
+
+
 def has_log(home: Path) -> bool:
     """Return whether the directory `member` has a write-ahead log, without which etcd starts over."""
     return any(name.endswith(".wal") for name in _names_or_none(home / "wal"))
@@ -175,7 +192,7 @@ def main(arguments: Sequence[str] | None = None, *, termination_log: Path = TERM
     """Run the check and print the result. If etcd must not start, it is also written to the termination message."""
     options = _options(arguments)
     try:
-        verdict = check(
+        verdict = _from_earlier_time(options) or check(
             options.name,
             options.data_dir,
             may_bootstrap=options.initial_cluster,
@@ -188,6 +205,15 @@ def main(arguments: Sequence[str] | None = None, *, termination_log: Path = TERM
     if verdict.code is not ExitCode.PASSED:
         _write_termination_message(verdict, termination_log)
     return verdict.code
+
+
+def _from_earlier_time(options: argparse.Namespace) -> Verdict | None:
+    minimum = os.environ.get(MINIMUM_REVISION_VARIABLE, "")
+    if not minimum.isdecimal():
+        return None
+    from etcd_operator.startcheck.database import database_revision  # most clusters don't need it
+
+    return too_old(options.name, database_revision(options.data_dir / "member/snap/db"), minimum=int(minimum))
 
 
 def _ask(options: argparse.Namespace) -> bool:

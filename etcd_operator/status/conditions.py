@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import WAITING_ACTIONS, Action, ConditionType, Reason
 from etcd_operator.api.times import duration_text, timestamp
-from etcd_operator.etcd.client import NO_SPACE
+from etcd_operator.etcd.client import CORRUPT, NO_SPACE
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.rollback import what_happened
@@ -100,6 +100,8 @@ def _served(observed: Observation, state: Health) -> tuple[str, Reason, str]:
         return FALSE, Reason.NO_QUORUM, _counted(state)
     if not any(pod.receives_traffic and pod.ready for pod in observed.pods.values()):
         return FALSE, Reason.NO_READY_MEMBER, "the client Service has no ready member yet"
+    if CORRUPT in observed.etcd.alarms:
+        return FALSE, Reason.ALARM, f"{_raised(CORRUPT)}: it accepts neither reads nor writes"
     if NO_SPACE in observed.etcd.alarms:
         return FALSE, Reason.ALARM, f"{_raised(NO_SPACE)}: it accepts only reads and deletions"
     return TRUE, Reason.SERVING, "a quorum is healthy, and the client Service has ready members"
@@ -166,6 +168,8 @@ def degraded_reason(observed: Observation, plan: Plan, state: Health) -> tuple[R
         return Reason.SOME_UNHEALTHY, f"not healthy: {', '.join(sorted(unhealthy))}"
     if raised := observed.etcd.alarms:
         return Reason.ALARM, _raised(*raised)
+    if observed.cluster.record.maintenance.hashes.groups:
+        return Reason.DATA_DIFFERS, "the hashes of the members differ, so clients may read different values"
     if state.voters < asked and state.failure_tolerance == 0:
         return (
             Reason.TOO_FEW,

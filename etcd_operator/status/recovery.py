@@ -116,6 +116,8 @@ def _why_gone(observed: Observation, member: str) -> str:
         return "claim gone" if claim is None else "volume gone"
     if claim.meta.deleting and (pod is None or pod.meta.deleting):  # only a Pod keeps such a claim
         return "claim being deleted"
+    if pod is not None and pod.problem is not None and pod.problem.revision is not None:
+        return f"volume from an earlier time, revision {pod.problem.revision}"
     cause = None if pod is None or pod.problem is None else pod.problem.cause
     return {Cause.DATA_LOST: "volume empty", Cause.DATA_CORRUPTED: "data damaged"}.get(cause, "") if cause else ""
 

@@ -13,6 +13,7 @@ from etcd_operator.observation import Unknown, places_of
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_FOR, is_replaced
 from etcd_operator.status.backup_warnings import backup_warnings
 from etcd_operator.status.capacity import almost_full, low_memory, small_volume
+from etcd_operator.status.maintenance import fragmented, uncompared
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -35,6 +36,8 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         WarningReason.MEMORY_LIMIT_TOO_LOW: low_memory(observed),
         WarningReason.VOLUME_TOO_SMALL: small_volume(observed),
         WarningReason.QUOTA_ALMOST_FULL: almost_full(observed),
+        WarningReason.FRAGMENTED: fragmented(observed),
+        WarningReason.HASHES_NOT_COMPARED: uncompared(observed),
         WarningReason.UNEVEN_SPREAD: _spread_warning(observed),
         WarningReason.RESTORE_IGNORED: _ignored_restore(observed),
         WarningReason.CLIENT_USER_MISSING: _missing_user(observed),

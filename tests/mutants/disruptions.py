@@ -10,8 +10,8 @@ ALL = (
         ("a rule that only waits holds up no other", "if proposal.steps or proposal.under_way:", "if proposal:"),
         (
             "changes of etcd's members come before restarts",
-            "    reconfigure,\n    prepare_downgrade,\n    restart_next,\n",
-            "    restart_next,\n    reconfigure,\n    prepare_downgrade,\n",
+            "    reconfigure,\n    prepare_downgrade,\n    repair_no_space,\n    restart_next,\n",
+            "    restart_next,\n    reconfigure,\n    prepare_downgrade,\n    repair_no_space,\n",
         ),
     ),
     *mutations(

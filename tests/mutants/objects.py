@@ -191,8 +191,8 @@ MEMBERS = (
         ("a later Pod without a start check is replaced too", " or (refused and not pod.has_start_check)", ""),
         (
             "a recorded volume check gives the next Pod a start check",
-            "Restart(check_volume=record.volume_check(member) is not None)",
-            "Restart(check_volume=False)",
+            "check_volume=record.volume_check(member) is not None or ",
+            "check_volume=",
         ),
         ("a volume check ends when the member has recovered", " and not _has_recovered(state, old.member)", ""),
         (

@@ -159,16 +159,16 @@ BLOCKERS = mutations(
     "plan/blockers.py",
     (
         "an unusable CA is reported",
-        "*_of_cas(state), *restore_blockers(state),",
-        "*restore_blockers(state),",
+        "        *_of_cas(state),\n",
+        "",
     ),
     (
         "a lost quorum is reported",
         '        yield Blocker("change the members", reason, message)\n',
         "",
     ),
-    ("a full database is reported", "    if NO_SPACE in alarms:\n", "    if not alarms:\n"),
-    ("members with different data are reported", "    if CORRUPT in alarms:\n", "    if not alarms:\n"),
+    ("a full database is reported", "        yield from space_blockers(state, membership)\n", ""),
+    ("members with different data are reported", "        yield from hash_blockers(state, membership)\n", ""),
     (
         "an unmanaged member is reported",
         "        yield _outdated_record(state, membership) or _unmanaged_member(membership)\n        return\n",

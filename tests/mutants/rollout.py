@@ -130,7 +130,7 @@ ROLLOUT = (
         ),
         (
             "no member gets a quota below the size of the database",
-            "        and too_large_database(state, membership, name) is None\n",
+            "        and (too_large_database(state, membership, name) is None or names == _DEFRAGMENTS)\n",
             "",
         ),
         (

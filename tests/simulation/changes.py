@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.errors import hex_id
@@ -133,11 +133,41 @@ class Downgrade:
 
 
 @dataclass(frozen=True, slots=True)
+class Compact:
+    """The Compact call. Only the contacted member's sizes show it, so it must go to each."""
+
+    def __str__(self) -> str:
+        return "compact"
+
+    def apply(self, etcd: Etcd, process: Process) -> DataDirectory:
+        """Free the pages of old revisions. Raises NoLeader."""
+        leader = etcd.require_leader(process)
+        etcd.set_database(process, replace(etcd.database(process), history=0))
+        return leader.data
+
+
+@dataclass(frozen=True, slots=True)
+class Disarm:
+    """The Alarm call, for `only` one alarm or for all."""
+
+    only: str | None
+
+    def __str__(self) -> str:
+        return f"disarm {self.only or 'all alarms'}"
+
+    def apply(self, etcd: Etcd, process: Process) -> DataDirectory:
+        """Clear the alarm. Raises NoLeader."""
+        leader = etcd.require_leader(process)
+        etcd.alarms = frozenset(name for name in etcd.alarms if self.only not in (None, name))
+        return leader.data
+
+
+@dataclass(frozen=True, slots=True)
 class Change:
     """A change on its way to one member."""
 
     at: Endpoint
-    what: Add | Remove | Promote | MoveLeader | Downgrade
+    what: Add | Remove | Promote | MoveLeader | Downgrade | Compact | Disarm
 
     def __str__(self) -> str:
         return f"ask {self.at.member} to {self.what}"

@@ -9,6 +9,7 @@ _STATUS = {
     "Degraded": {
         "MembersUnhealthy": "True",
         "AlarmRaised": "True",
+        "DataDiffers": "True",
         "TooFewMembers": "True",
         "DataRolledBack": "True",
         "MembersUnreachable": "Unknown",

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from tests.simulation import network
+from tests.simulation.databases import INCONSISTENT, Database, checks_at_start
 from tests.simulation.process import Exit
 from tests.simulation.raft import ClusterVersionSet, DowngradeSet, Elected, Published, Put
 from tests.simulation.reconfiguration import ContactedMember
@@ -56,7 +57,7 @@ class Etcd:
     Members in `cut` are disconnected from their peers. Those in `slow` receive no log entries. Those in `mute` take
     part, but don't serve clients yet, like an etcd that got its own announcement in a snapshot. `damaged` says how
     every start on a volume ends. `first_starts` are the peer URLs of members that started on an empty directory in this
-    tick.
+    tick. `databases` are by the UID of the claim, and `alarms` are those of the cluster.
     """
 
     server: ApiServer
@@ -72,6 +73,8 @@ class Etcd:
     mute: frozenset[str] = frozenset()
     damaged: dict[str, Exit] = field(default_factory=dict)
     first_starts: tuple[str, ...] = ()
+    databases: Mapping[str, Database] = field(default_factory=dict)
+    alarms: frozenset[str] = frozenset()
 
     def copy(self, server: ApiServer) -> Etcd:
         """Return a copy that uses `server` and changes independently."""
@@ -103,8 +106,18 @@ class Etcd:
         process = create_process(launch, self.stored[launch.claim] if used else None)
         if isinstance(process, Exit):
             return process
+        reached = [
+            other
+            for other in self.processes.values()
+            if (not used or self.databases) and self._connected(process, other)
+        ]
+        flaws = {self.database(one).flaw for one in (process, *reached)}
+        if used and len(flaws) > 1 and checks_at_start(launch.flags):
+            return INCONSISTENT
+        if self.databases:  # a new member gets the leader's database
+            origin = process if used else next(iter(self.leaders), process)
+            self.set_database(process, self.database(origin).at_start(launch.flags))
         if not used:
-            reached = [other for other in self.processes.values() if self._connected(process, other)]
             data = first_data(process, launch, reached)
             if isinstance(data, Exit):
                 return data
@@ -112,6 +125,14 @@ class Etcd:
             self.first_starts = (*self.first_starts, process.peer_url)
         self._save(process, process.data)
         return process
+
+    def database(self, process: Process) -> Database:
+        """Return the database of a process."""
+        return self.databases.get(process.claim, Database())
+
+    def set_database(self, process: Process, database: Database) -> None:
+        """Replace the database of a process."""
+        self.databases = {**self.databases, process.claim: database}
 
     def kill(self, pod: str) -> None:
         """End the process of a Pod, if there is one."""
@@ -164,6 +185,10 @@ class Etcd:
 
         Only as many members have it afterwards as are needed to acknowledge it.
         """
+        if any(self.database(one).size > one.quota for one in self.processes.values()):
+            self.alarms |= {"NOSPACE"}
+        if self.alarms:
+            return False
         try:
             leader = self.require_leader(process)
             self.commit(leader, Put(leader.data.log.term, key, value))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.client import KeyspaceHash, Member, MemberList, Read, Status
 from etcd_operator.etcd.errors import UnreachableError
-from tests.simulation.changes import Add, Change, Downgrade, MoveLeader, Promote, Remove
+from tests.simulation.changes import Add, Change, Compact, Disarm, Downgrade, MoveLeader, Promote, Remove
 from tests.simulation.dial import dial, dial_voter, rejection_error, timeout_error, where
 
 if TYPE_CHECKING:
@@ -57,9 +57,10 @@ class SimEtcdClient:
             raft_applied_index=length,
             revision=self._applied.get(at.member, data.log.revision),
             version=process.version,
-            db_size=20480,
+            db_size=view.database(process).size,
+            db_size_in_use=view.database(process).in_use,
             is_learner=process.learns,
-            errors=() if leader else ("etcdserver: no leader",),
+            errors=(*(f"alarm:{name}" for name in view.alarms), *(() if leader else ("etcdserver: no leader",))),
             storage_version=_minor(data.log.version) if process.minor > 5 else "",
             downgrade_to=_minor(data.log.downgrade_target),
         )
@@ -108,11 +109,13 @@ class SimEtcdClient:
 
     async def hash_kv(self, at: Endpoint, revision: int, *, within: float) -> KeyspaceHash:  # noqa: ARG002
         """See `EtcdClient.hash_kv`."""
-        log = self._dial_voter(at, "HashKV").data.log
+        process = self._dial_voter(at, "HashKV")
+        has_all = self._agreed.leader_of(process) if at.member in self._applied else None
+        log, flaw = (has_all or process).data.log, self._agreed.database(process).flaw
         if revision > log.revision:
             raise rejection_error(at, "HashKV", "mvcc: required revision is a future revision")
         puts = log.puts[: revision - 1] if revision else log.puts
-        digest = hashlib.sha256(repr([(put.key, put.value) for put in puts]).encode()).digest()
+        digest = hashlib.sha256(repr([flaw, *((put.key, put.value) for put in puts)]).encode()).digest()
         return KeyspaceHash(int.from_bytes(digest[:4], "big"), -1, log.revision)
 
     async def member_add(self, at: Endpoint, peer_url: str, *, learner: bool, within: float) -> Member:  # noqa: ARG002
@@ -136,9 +139,13 @@ class SimEtcdClient:
         """See `EtcdClient.downgrade`."""
         self._change(Change(at, Downgrade(0 if version is None else int(version.removeprefix("3.")))))
 
-    async def disarm_alarms(self, at: Endpoint, *, within: float) -> None:  # noqa: ARG002
-        """See `EtcdClient.disarm_alarms`: there are no alarms in the simulation."""
-        self._require_reached(at, "Alarm")
+    async def disarm_alarms(self, at: Endpoint, *, only: str | None = None, within: float) -> None:  # noqa: ARG002
+        """See `EtcdClient.disarm_alarms`."""
+        self._change(Change(at, Disarm(only)))
+
+    async def compact(self, at: Endpoint, revision: int, *, within: float) -> None:  # noqa: ARG002
+        """See `EtcdClient.compact`."""
+        self._change(Change(at, Compact()))
 
     async def retain_only(self, members: Collection[str]) -> None:
         """See `EtcdClient.retain_only`: there are no connections to close."""

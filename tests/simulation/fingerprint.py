@@ -43,6 +43,10 @@ _IGNORED = (
     "newRevision",
     "lastRevision",
     "completedAt",
+    "startedAt",
+    "triedAt",
+    "agreedAt",
+    "repairedAt",
     "acceptedAt",
 )
 _BLOB = re.compile(r"blob:[0-9a-f]{16}")
@@ -127,6 +131,10 @@ def _status_lines(status: Json) -> Iterator[str]:
         match key:
             case "clusterID":
                 yield "status: bootstrapped"
+            case "maintenance":
+                finished = "finishedAt" in value.get("defragmentation", {})
+                counted = value | {"noSpaceRepairs": len(value.get("noSpaceRepairs", ())), "finished": finished}
+                yield f"status {key}: {json.dumps(_without_ignored(counted), sort_keys=True)}"
             case "recovery":
                 yield f"status {key}: {sorted(value)}"
             case "members" | "conditions":
@@ -167,6 +175,11 @@ def _machines(world: World) -> Iterator[str]:
         yield f"sandbox {pods.get(uid)}: {box.node} {box.stage} {box.running} {trouble} {variables} {uid in nodes.ran}"
     yield f"machines: {sorted(nodes.power.items(), key=str)} {sorted(nodes.missing_images)}"
     yield f"quota: {sorted(map(str, world.server.limits.items()))} {sorted(map(str, world.server.forbidden))}"
+    yield from (f"database {claims.get(uid)}: {database}" for uid, database in etcd.databases.items())
+    if "maintenance" in (world.cluster or {}).get("spec", {}):
+        compacted, comparison = (None, None) if world.operator is None else world.operator.history.results()
+        is_new = comparison is not None and comparison.after == world.record.maintenance.hashes
+        yield f"results: {sorted(etcd.alarms)} {compacted} {is_new and comparison.groups}"
     yield f"injected: {world.server.injected} {world.server.memory_limit}"
     yield f"store: {world.nodes.store}"
     yield f"policy: {world.server.has_policy}"

@@ -12,6 +12,7 @@ from tests.simulation import (
     admission,
     events,
     in_place_accidents,
+    maintenance,
     membership,
     outcomes,
     restores,
@@ -152,6 +153,7 @@ ALL: dict[str, tuple[Scenario, tuple[Event, ...]]] = {
         (restores.OLD_STATUS, _OLD_STATUSES),
         *in_place_accidents.ALL,
         *rollbacks.AT_EVERY_MOMENT,
+        *maintenance.AT_EVERY_MOMENT,
         (
             SCALE_UP,
             _during_change(*_member_accidents(3), *_member_accidents(3, 4)[:6], *_member_accidents(0), sizes=(3, 1)),

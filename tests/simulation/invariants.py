@@ -207,6 +207,9 @@ def _removes_safely(world: World, known: ActualState, change: Change, member_id:
         wanted = name in record.joining and len(record.voters) < world.replicas and name not in _lost(world)
         require(world, not wanted, f"I3: removes a learner that is wanted: {change}")
         return
+    if name in record.maintenance.hashes.damaged:  # maintenance_invariants.py checks that it is
+        require(world, len(known.healthy - {name}) >= quorum(known.size - 1), f"I1: no quorum is left after: {change}")
+        return
     recorded = record.removing is not None and record.removing.member == name
     require(world, recorded or name not in known.names, f"I1: was not recorded before: {change}")
     remaining = known.healthy - {name}
@@ -405,6 +408,7 @@ def _disrupts_nothing(world: World, call: Call) -> None:
     leaves = record.removing is not None and record.removing.member == call.name
     # With an outdated read of claims, the operator takes a volume for smaller than it is.
     changed = bool(changed_settings(world, body)) or world.stale_kinds == {Kind.CLAIM}
+    changed = changed or (record.maintenance.turn is not None and record.maintenance.turn.member == call.name)
     force = call.grace_seconds == 0
     require(world, not (force and call.name in known.voters), f"I3: force-deletes the Pod of a voter: {call}")
     if "deletionTimestamp" in body["metadata"] or not world.replicas:

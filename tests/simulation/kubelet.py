@@ -117,8 +117,13 @@ class Kubelet:
             if "value" in variable:
                 values[variable["name"]] = variable["value"]
                 continue
+            if path := variable["valueFrom"].get("fieldRef", {}).get("fieldPath"):
+                values[variable["name"]] = pod["metadata"]["annotations"].get(path.split("'")[1], "")
+                continue
             source = variable["valueFrom"]["secretKeyRef"]
             found = secret_data(self.server, pod["metadata"]["namespace"], source["name"])
+            if source["key"] not in found and source.get("optional"):
+                continue
             if source["key"] not in found:
                 missing = f'secret "{source["name"]}" not found' if not found else f"couldn't find key {source['key']}"
                 return ContainerFailure("CreateContainerConfigError", missing)
@@ -133,8 +138,13 @@ class Kubelet:
             return replace(sandbox, trouble=environment, running=False)
         options = dict(argument.removeprefix("--").partition("=")[::2] for argument in container["args"])
         volume = Mounted(dict(self.etcd.volumes[self._claim_uid(pod)]))
+        data, minimum = (
+            self.etcd.stored.get(self._claim_uid(pod)),
+            environment.get(startcheck.MINIMUM_REVISION_VARIABLE),
+        )
+        too_old = data and minimum and startcheck.too_old(options["name"], data.log.revision, minimum=int(minimum))
         try:
-            verdict = startcheck.check(
+            verdict = too_old or startcheck.check(
                 options["name"],
                 volume.at(PurePosixPath(options["data-dir"])),
                 may_bootstrap=startcheck.members_of(_expanded(options["initial-cluster"], environment)),

@@ -62,6 +62,7 @@ class Process:
     snapshot_count: int
     data: DataDirectory
     serving: bool = False
+    quota: int = 2**31
 
     @property
     def encrypts_clients(self) -> bool:

@@ -97,7 +97,8 @@ def is_contained(world):
         )
 
 
-def _has_all_writes(world):
+def has_all_writes(world):
+    """Require that a restore has brought the lost writes back."""
     in_place.restored(3)(world)
     (leader,) = world.etcd.leaders
     require(world, world.lineage.undone <= writes_in(leader.data), "the restore lacks the writes")
@@ -134,9 +135,9 @@ ALL = (
     _scenario("a rollback is accepted", outcomes.healthy(3, kept=1), *_TWO, accept()),
     _scenario("a rollback of all volumes is accepted", outcomes.replaced(0), put_back(3), accept()),
     _scenario("another rollback was accepted", is_contained, *_TWO, accept("2026-01-01T00:00:00Z")),
-    _scenario("a rollback is restored as printed", _has_all_writes, *_TWO, requests.apply(printed, when=settled)),
+    _scenario("a rollback is restored as printed", has_all_writes, *_TWO, requests.apply(printed, when=settled)),
     _scenario(
-        "a rollback is restored from any volume", _has_all_writes, *_TWO, requests.apply(requests.volumes, when=settled)
+        "a rollback is restored from any volume", has_all_writes, *_TWO, requests.apply(requests.volumes, when=settled)
     ),
     _scenario(
         "a rollback is hibernated and woken",

@@ -44,6 +44,7 @@ def create_process(launch: Launch, data: DataDirectory | None) -> Process | Exit
         peer_trust=launch.files[PEER_CA] if "peer-trusted-ca-file" in flags else None,
         client_trust=launch.files[CLIENT_CA] if "trusted-ca-file" in flags else None,
         snapshot_count=int(flags.get("snapshot-count", "10000")),
+        quota=int(flags.get("quota-backend-bytes", 2**31)),
         data=DataDirectory(flags["name"], 0, 0) if data is None else data,
     )
 

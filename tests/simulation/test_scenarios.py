@@ -27,6 +27,7 @@ MAIN = (
     "restored with 3 members",
     "restored from volumes after 2 of 3 members are lost by claim",
     "2 of 3 volumes are put back",
+    "a damaged leader is replaced",
 )
 """The scenarios that are disturbed at every step even with `--disturb=main`."""
 

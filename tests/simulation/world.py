@@ -29,7 +29,7 @@ from etcd_operator.runtime.events import Recorder
 from etcd_operator.runtime.lease import MAX_BYTES
 from etcd_operator.runtime.metrics import Metrics
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
-from tests.simulation import invariants, restore_invariants, rollback_invariants
+from tests.simulation import invariants, maintenance_invariants, restore_invariants, rollback_invariants
 from tests.simulation.changes import Change
 from tests.simulation.controllers import collect_garbage, expand_volumes, release_claims, take_backups
 from tests.simulation.etcd import Etcd
@@ -303,6 +303,7 @@ class World:
             _backups=replace(self.operator._backups),  # noqa: SLF001
             _nodes=replace(self.operator._nodes),  # noqa: SLF001
             _steps=Calls(),
+            history=deepcopy(self.operator.history),
             _events=Calls(),
             memory=_memory(fate.lease) if fate.frozen else deepcopy(self.operator.memory),
         )
@@ -367,6 +368,7 @@ class World:
             invariants.check_call(self, call, late=False)
             restore_invariants.check_call(self, call, late=False)
             rollback_invariants.check_call(self, call)
+            maintenance_invariants.check_call(self, call)
         except invariants.Violated as violated:
             self._violated = violated  # the operator may report another error of the same reconcile
             raise
@@ -428,4 +430,7 @@ class World:
             tuple(self.etcd.processes.values()),
             tuple(self.nodes.sandboxes.values()),
             self.history,
+            self.etcd.databases,
+            self.etcd.alarms,
+            self.operator and self.operator.history.results(),
         )

@@ -35,6 +35,9 @@ Something may be deleting every Pod.
 POD_ENDS_WITHIN = timedelta(seconds=10)
 """How long after its deadline a Pod has ended, unless its node is unreachable."""
 
+DEFRAGMENTS_WITHIN = timedelta(minutes=30)
+"""How long backups wait for a member that is being defragmented. Its node may be lost."""
+
 LOST = "its Pod was deleted before the operator could read the result"
 
 
@@ -122,8 +125,7 @@ def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
         yield f"EtcdCluster {name} is paused"
     if cluster.record.is_fenced:
         yield f"EtcdCluster {name} is being restored"
-    if cluster.record.rolled_back:
-        yield f"the data of EtcdCluster {name} was rolled back"
+    yield from _repairs(observed, cluster)
     if not cluster.record.accepts_clients:
         yield f"EtcdCluster {name} has not started yet"
     if not cluster.spec.replicas:
@@ -133,6 +135,16 @@ def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
         yield f"EtcdCluster {name} has no quorum"
     if other := next(iter((*observed.running, *_ahead(observed))), ""):
         yield f"waits for {other}: only one backup of a cluster runs at a time"
+
+
+def _repairs(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
+    maintenance = cluster.record.maintenance
+    if maintenance.turn is not None and abs(observed.at - maintenance.turn.since) < DEFRAGMENTS_WITHIN:
+        yield f"{maintenance.turn.member} is being defragmented"
+    if maintenance.hashes.damaged:
+        yield f"the damaged member {', '.join(maintenance.hashes.damaged)} is being removed"
+    if cluster.record.rolled_back:
+        yield f"the data of EtcdCluster {cluster.meta.name} was rolled back"
 
 
 def _ahead(observed: BackupObservation) -> Iterator[str]:

@@ -67,6 +67,7 @@ def leadership_target(state: ClusterState, membership: Membership) -> str | None
         if name in membership.statuses
         and not membership.statuses[name].is_learner
         and name != membership.leader
+        and name not in state.record.maintenance.hashes.damaged
         and membership.caught_up(name)
         and (leaving is None or name != leaving.member)
     ]

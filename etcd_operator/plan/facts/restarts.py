@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import may_stop, quorum
 from etcd_operator.observation import Cause
+from etcd_operator.plan.facts.hashes import is_in_doubt
 from etcd_operator.plan.facts.images import wrong_images
 from etcd_operator.plan.facts.loss import claim_terminating, loss, node_outage
 from etcd_operator.resources.tuning import tuning
@@ -24,6 +25,8 @@ INJECTED_READY_WITHIN = timedelta(seconds=10)
 
 MAX_FAILED_STARTS = 3
 """After so many failed starts, a member gets the new settings: they can't be worse."""
+
+_DEFRAGMENTS = ("defragmentation",)
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,18 +89,20 @@ def next_restart(state: ClusterState, membership: Membership) -> NextRestart | N
     """Return the next restart; None if all members are as specified, or if members are joining or leaving."""
     if membership.unmanaged or membership.learners or state.record.removing is not None:
         return None
+    if is_in_doubt(state):
+        return None
     changed = {
         name: names
         for name in state.record.voters
         if name in membership.voters
         and (pod := state.observed.pods.get(name)) is not None
-        and (names := state.changed_settings(pod))
+        and (names := _has_turn(state, pod) or state.changed_settings(pod))
         # `ensure_pods` recreates such a Pod at once. In the queue, it would hold up the others.
         and not can_restart_now(state, pod)
         # Kubernetes would delete the claim, and the data, as soon as the Pod has ended.
         and not claim_terminating(state, name)
         # With a quota below the size of the database, this member would stop the writes of the whole cluster.
-        and too_large_database(state, membership, name) is None
+        and (too_large_database(state, membership, name) is None or names == _DEFRAGMENTS)
         # A restart doesn't bring back lost data, and the Pod may be the only evidence of the loss.
         and loss(state, name) is None
         # On a lost node, deleting a Pod stops nothing.
@@ -118,6 +123,11 @@ def next_restart(state: ClusterState, membership: Membership) -> NextRestart | N
     return NextRestart(member, _reason(state, changed[member]), awaited, may_stop_traffic)
 
 
+def _has_turn(state: ClusterState, pod: Pod) -> tuple[str, ...]:
+    turn = state.record.maintenance.turn
+    return _DEFRAGMENTS if turn is not None and turn.pod_uid == pod.meta.uid else ()
+
+
 def _waited_long(state: ClusterState, member: str) -> bool:
     """Return whether the Pod has been without traffic for too long, so that it should get some meanwhile."""
     stopped_at = state.observed.pods[member].traffic_stopped_at
@@ -126,6 +136,8 @@ def _waited_long(state: ClusterState, member: str) -> bool:
 
 def _reason(state: ClusterState, changed: tuple[str, ...]) -> str:
     """Return why the member restarts."""
+    if changed == _DEFRAGMENTS:
+        return "etcd defragments when it starts"
     if state.record.force_snapshots:
         return f"it writes a snapshot before etcd {state.observed.cluster.spec.version}"
     return f"{', '.join(changed)} changed"

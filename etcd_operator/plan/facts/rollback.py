@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.quorum import quorum
+from etcd_operator.plan.facts.minimum_revision import minimum_revision, outdated
 from etcd_operator.plan.model import Blocker
 from etcd_operator.record import Rollback
 from etcd_operator.resources.ownership import ACCEPT_ROLLBACK
@@ -42,10 +43,10 @@ def _rollback(state: ClusterState) -> Rollback | None:
         return replace(rollback, accepted_at=now)
     if rollback is not None and _was_a_minority(state, rollback):
         return None
-    rollback = rollback or _detected(state)
+    rollback = rollback or _detected(state) or _prevented(state)
     if rollback is None:
         return record.rollback and replace(record.rollback, held=tuple(sorted(record.named & {*record.held})))
-    lacking = {*rollback.behind, *behind(state)} - {*rollback.held}
+    lacking = {*rollback.behind, *behind(state), *outdated(state)} - {*rollback.held}
     # Until a quorum is known to be behind, a member that doesn't respond may be one that the quorum needs.
     others = {*record.all_members} - lacking if len(lacking) >= _quorum(state) else set()
     return replace(rollback, behind=tuple(sorted(lacking)), held=tuple(sorted({*rollback.held, *others})))
@@ -58,6 +59,17 @@ def _detected(state: ClusterState) -> Rollback | None:
         return None
     now = state.observed.at.replace(microsecond=0)
     return Rollback(highest.revision, highest.member, max(lacking.values()), now, held=state.record.held)
+
+
+def _prevented(state: ClusterState) -> Rollback | None:
+    """Return a rollback of so many volumes that the others have no quorum. The start check has refused them."""
+    refused, highest = outdated(state), state.observed.etcd.highest
+    if not refused or len(state.record.voters) - len(refused) >= _quorum(state):
+        return None
+    known = [(minimum_revision(state, name), name) for name in refused]
+    expected, member = max(known if highest is None else [*known, (highest.revision, highest.member)])
+    now = state.observed.at.replace(microsecond=0)
+    return Rollback(expected, member, max(refused.values()), now, held=state.record.held)
 
 
 def _is_confirmed(state: ClusterState) -> bool:

@@ -10,6 +10,7 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Unknown
 from etcd_operator.pki import KeyPair, Profile, reissue_reason
 from etcd_operator.plan.facts.credentials import ca_secrets, initial_cluster_value, may_create_ca, unusable_cas
+from etcd_operator.plan.facts.minimum_revision import minimum_revision_texts
 from etcd_operator.plan.model import Certificate, CreateCA, KeepCA, Plan, SecretContent, WriteSecret
 from etcd_operator.plan.state import act
 from etcd_operator.resources import secret as keys
@@ -117,7 +118,7 @@ def _member(state: ClusterState, member: str) -> SecretContent:
             Certificate("server", Profile.SERVER, member, server_names(identity, member), identity.client_ca_secret)
         )
         bundles[keys.CLIENT_CA] = identity.client_ca_secret
-    texts = {keys.INITIAL_CLUSTER: initial_cluster_value(state, member)}
+    texts = {keys.INITIAL_CLUSTER: initial_cluster_value(state, member)} | minimum_revision_texts(state, member)
     return SecretContent(member, member_labels(identity, member), tuple(leaves), bundles, texts)
 
 

@@ -16,6 +16,7 @@ from etcd_operator.etcd.quorum import may_remove_dead
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.facts.credentials import bootstrap_disabled
 from etcd_operator.plan.facts.loss import loss, node_is_back
+from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
 from etcd_operator.plan.facts.volumes import volume_replacement_reason, waits_for_outdated_claim
 from etcd_operator.plan.model import Plan, save
@@ -44,7 +45,9 @@ def sync_membership(state: ClusterState) -> Plan | None:
     dropped = tuple(name for name in record.joining if name not in membership.entries and _has_started(state, name))
     if not (votes or removed or dropped):
         return None
-    keep = state.spec.storage.when_scaled is WhenScaled.RETAIN
+    keep = state.spec.storage.when_scaled is WhenScaled.RETAIN or bool(
+        record.removing and record.removing.retain_volume
+    )
     ours = record.removing.member if record.removing is not None else None
     settled = replace(
         record,
@@ -106,7 +109,7 @@ def _lost_member(state: ClusterState, membership: Membership) -> Removal | None:
     for name in state.record.voters:
         lost = loss(state, name)
         if lost is not None and lost.due(state.observed.at):
-            return Removal(name, lost.cause, lost.message)
+            return Removal(name, lost.cause, lost.message, retain_volume=name in outdated(state))
         why = _down_with_wrong_volume(state, membership, name)
         if why is not None:
             return Removal(name, RemovalCause.VOLUME_CHANGE, why)

@@ -250,6 +250,7 @@ def _may_serve(state: ClusterState, member: str) -> bool:
         and member not in (*state.record.held, *behind(state))
         and (leaving is None or leaving.member != member)
         and not is_next(state, member)
+        and not state.record.maintenance.hashes.suspects(member)
         and entry is not None
         and entry.started
         and not entry.is_learner

@@ -9,16 +9,17 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Cause
 from etcd_operator.plan.facts.credentials import bootstrap_disabled, may_bootstrap
-from etcd_operator.plan.facts.loss import node_is_back
+from etcd_operator.plan.facts.loss import claim_terminating, node_is_back, node_outage
 from etcd_operator.plan.facts.placement import has_image, leaving_members
 from etcd_operator.plan.facts.restarts import all_fail, can_restart_now
 from etcd_operator.plan.facts.volumes import volume_lost_before_use
-from etcd_operator.plan.model import Create, Delete, Plan
+from etcd_operator.plan.model import Create, Delete, Patch, Plan
 from etcd_operator.plan.state import REQUEUE_SOON
 from etcd_operator.record import RemovalCause, VolumeCheck
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import HELD, TRUE
 from etcd_operator.resources.pod import FirstStart, InitialClusterState, Restart, member_pod
+from etcd_operator.resources.start_options import INITIAL_CHECK, USUAL
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -143,6 +144,8 @@ def _steps(state: ClusterState, member: str) -> Iterator[Step]:
         reason = None if member in state.record.held else _released(pod) or _wrong(state, member, pod)
         if reason and not pod.meta.deleting:
             yield Delete(Kind.POD, pod.meta, reason)
+        else:
+            yield from _reset_start_options(state, pod)
     elif (
         claim is not None and not claim.meta.deleting and member in observed.secrets and _addresses_known(state, member)
     ):
@@ -185,6 +188,7 @@ def _wrong(state: ClusterState, member: str, pod: Pod) -> str | None:
         return f"{', '.join(changed)} changed after the Pod of {member} was created"
     return (
         _needs_volume_check(state, pod)
+        or _fails_initial_check(state, pod)
         or _claim_going_away(state, pod)
         or _needs_image_pull(state, pod)
         or _peers_unreachable(state, pod)
@@ -264,9 +268,41 @@ def _start(state: ClusterState, member: str) -> FirstStart | Restart | None:
     if membership is None and member in record.joining and not bootstrap_disabled(state, member):
         return None if record.bootstrapped else FirstStart(InitialClusterState.EXISTING, peers=record.voters)
     if membership is None or not may_bootstrap(state, member):
-        return Restart(check_volume=record.volume_check(member) is not None)
+        return _restart(state, member)
     peers = tuple(name for name in sorted(membership.in_quorum) if name != member)
     if not peers:
         return None
     pull = member not in record.joining or not has_image(state, member)
     return FirstStart(InitialClusterState.EXISTING, peers=peers, cluster_id=record.cluster_id, pull_image_first=pull)
+
+
+def _restart(state: ClusterState, member: str) -> Restart:
+    """With `spec.maintenance`, the start check always runs: only it notices a volume from an earlier time."""
+    record, turn = state.record, state.record.maintenance.turn
+    return Restart(
+        check_volume=record.volume_check(member) is not None or state.spec.maintenance is not None,
+        defragment=turn is not None and turn.member == member and not turn.started,
+        skip_initial_check=member in record.maintenance.hashes.unchecked,
+    )
+
+
+def _fails_initial_check(state: ClusterState, pod: Pod) -> str | None:
+    """Return why a Pod is replaced by one in which etcd doesn't compare its data with that of its peers."""
+    is_due = pod.fails_initial_check and pod.member in state.record.maintenance.hashes.unchecked
+    skips = pod.meta.annotations.get(INITIAL_CHECK) == "false"
+    if not is_due or skips or pod.running or claim_terminating(state, pod.member) or node_outage(state, pod.member):
+        return None
+    return f"{pod.member} starts without etcd's check of its data, and the operator compares the hashes"
+
+
+def _reset_start_options(state: ClusterState, pod: Pod) -> Iterator[Step]:
+    """Once etcd has served or exited, let it start as usual after a crash."""
+    view = state.observed.etcd.views.get(pod.member)
+    if pod.meta.deleting or not ((view is not None and view.healthy) or pod.restarts or pod.etcd_just_exited):
+        return
+    keeps = {INITIAL_CHECK} if pod.member in state.record.maintenance.hashes.unchecked else set()
+    reset = {key: value for key, value in USUAL.items() if pod.meta.annotations.get(key, value) != value}
+    if reset := {key: value for key, value in reset.items() if key not in keeps}:
+        yield Patch(
+            Kind.POD, pod.meta, {"metadata": {"annotations": reset}}, f"{pod.member} starts as usual from now on"
+        )

@@ -6,6 +6,7 @@ import pytest
 
 from etcd_operator import pki
 from etcd_operator.controllers.cluster_metrics import ClusterMetrics
+from etcd_operator.maintenance_record import Round, RoundCause
 from tests.builders import (
     IDENTITY,
     MEMBERS,
@@ -22,6 +23,7 @@ from tests.builders import (
     with_spec,
 )
 from tests.unit.controllers.measure import measured
+from tests.unit.plan.maintained import AGREED, CALM, recorded
 
 A, B, C = MEMBERS[:3]
 STABLE = led_by(an_observation(Stage.STABLE), A)
@@ -47,7 +49,19 @@ def test_a_healthy_cluster():
             "unplanned_leader_changes_total": 0,
         }.items()
     )
-    assert 0 < found["database_size_bytes"] < found["quota_bytes"]
+    assert found["database_size_bytes"] > 0
+
+
+def test_the_quota_is_the_smallest_one_with_which_a_voter_runs():
+    pod = replace(STABLE.pods[B], admitted={"containers": [{"name": "etcd", "args": ["--quota-backend-bytes=4096"]}]})
+    assert measured(having(STABLE, pod))["quota_bytes"] == 4096
+
+
+def test_maintenance_has_its_times_and_results():
+    done = Round(RoundCause.NO_SPACE, NOW, (), freed=7, finished_at=NOW)
+    found = measured(recorded(CALM, round=done, repairs=(NOW,), hashes=replace(AGREED, groups=((A,), (B,), (C,)))))
+    assert (found["defragmentation_freed_bytes"], found["no_space_repairs"], found["data_differs"]) == (7, 1, 1)
+    assert found["hashes_agreed_timestamp_seconds"] == AGREED.agreed_at.timestamp()
 
 
 def test_no_label_names_a_member():

@@ -49,7 +49,7 @@ def drawn(seen: dict[str, Any], *, seconds: float) -> str:
 
 def test_the_demo_manifest_has_four_lines() -> None:
     assert len(ORDERS.read_text().splitlines()) == 4
-    assert yaml.safe_load(ORDERS.read_text())["spec"] == {"replicas": 3, "version": "3.6.16"}
+    assert yaml.safe_load(ORDERS.read_text())["spec"] == {"replicas": 3, "version": "3.6.16", "maintenance": {}}
 
 
 def test_a_log_has_one_line_for_each_change_of_the_plan():

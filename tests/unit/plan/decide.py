@@ -8,6 +8,8 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.model import (
     AddLearner,
+    Compact,
+    CompareHashes,
     Create,
     CreateCA,
     Delete,
@@ -35,6 +37,8 @@ ENTROPY = bytes(range(16))
 
 _VERBS: dict[type[Step], str] = {
     AddLearner: "add",
+    Compact: "compact",
+    CompareHashes: "compare",
     Promote: "promote",
     Remove: "remove",
     MoveLeader: "move leader to",
@@ -96,7 +100,7 @@ def _describe(step: Step) -> str:
             verb = "cancel downgrade" if step.version is None else f"downgrade to {step.version}"
             return f"{verb} through {step.member}"
         case _:
-            return f"{_VERBS[type(step)]} {step.member}"
+            return f"{_VERBS[type(step)]} {getattr(step, 'member', 'all')}"
 
 
 def created_body(plan: Plan, kind: str, name: str) -> Json:

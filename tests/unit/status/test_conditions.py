@@ -104,7 +104,7 @@ TABLE: dict[str, tuple[Observation, dict[str, tuple[str, str]]]] = {
     ),
     "etcd has found a member with different data": (
         reporting(STABLE, MEMBERS[1], errors=("memberID:7 alarm:CORRUPT ",)),
-        {"Available": ("True", "Serving"), "Degraded": ("True", "AlarmRaised")},
+        {"Available": ("False", "AlarmRaised"), "Degraded": ("True", "AlarmRaised")},
     ),
     "a member reports that there is no leader": (
         reporting(STABLE, MEMBERS[1], errors=("etcdserver: no leader",)),

@@ -64,7 +64,7 @@ def test_an_unchanged_status_is_not_written_again(stage: Stage, *, answered: boo
 def test_values_that_change_all_the_time_are_not_in_the_status() -> None:
     saved = status_of(STABLE)
     views = {
-        name: replace(view, status=replace(a_status(member, leader=A, revision=4711), raft_index=99, db_size=1 << 30))
+        name: replace(view, status=replace(a_status(member, leader=A, revision=4711), raft_index=99, db_size=1 << 26))
         for member in (A, B, C)
         for name, view in STABLE.etcd.views.items()
         if name == member.name

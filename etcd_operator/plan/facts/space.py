@@ -1,0 +1,220 @@
+"""Which members need a defragmentation, and what a full database needs next (docs/adr/0017-maintenance.md)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import timedelta
+from enum import Enum, auto
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import BlockReason
+from etcd_operator.api.times import duration
+from etcd_operator.etcd.client import NO_SPACE
+from etcd_operator.etcd.versions import defragmentation_defect, running_version
+from etcd_operator.maintenance_record import RoundCause
+from etcd_operator.plan.facts.window import is_open, now
+from etcd_operator.plan.model import Blocker
+from etcd_operator.resources import admitted
+from etcd_operator.resources.ownership import DEFRAGMENT
+from etcd_operator.resources.quantity import quantity
+from etcd_operator.resources.tuning import LOG_RESERVE, tuning
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+    from datetime import datetime
+
+    from etcd_operator.plan.state import ClusterState, Membership
+
+MEBIBYTE = 2**20
+
+WORTH_A_RESTART = 100 * MEBIBYTE
+"""Free space below which no routine round begins."""
+
+ROOMY = 0.8
+"""The share of the quota up to which a database has room for writes again."""
+
+URGENT = 0.9
+"""The share of the quota above which a round ignores the window, and of the volume that two copies may take."""
+
+DAY = timedelta(days=1)
+
+REPAIRS_A_DAY = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Database:
+    """The sizes of a member's database in bytes: its file, the pages in use, and the quota with which it runs."""
+
+    size: int
+    in_use: int
+    quota: int
+
+
+@dataclass(frozen=True, slots=True)
+class Need:
+    """The members that should be defragmented now, and why."""
+
+    cause: RoundCause
+    members: tuple[str, ...]
+
+
+class Repair(Enum):
+    """The next part of the repair of NOSPACE."""
+
+    COMPACT = auto()
+    DEFRAGMENT = auto()
+    DISARM = auto()
+
+
+def databases(state: ClusterState, membership: Membership) -> dict[str, Database]:
+    """Return the database of each voter that serves."""
+    found = {}
+    for name in sorted(membership.serving & state.observed.pods.keys()):
+        status, quota = membership.statuses[name], admitted.quota(state.observed.pods[name].admitted)
+        found[name] = Database(status.db_size, status.db_size_in_use, quota or tuning(state.spec_of(name)).quota)
+    return found
+
+
+def is_fragmented(size: int, in_use: int, *, percent: int) -> bool:
+    """Return whether so much of a file is free that a restart is worth it."""
+    return size - in_use >= WORTH_A_RESTART and 100 * (size - in_use) > percent * size
+
+
+def request(state: ClusterState) -> str:
+    """Return the value of the annotation if it asks for a round that hasn't begun; otherwise an empty string."""
+    value = state.observed.cluster.meta.annotations.get(DEFRAGMENT, "")[:100]
+    return "" if value == state.record.maintenance.request else value
+
+
+def need(state: ClusterState, membership: Membership) -> Need | None:
+    """Return the round that should begin; None if none should."""
+    found = databases(state, membership)
+    if no_space_repair(state, membership) is Repair.DEFRAGMENT:
+        return Need(RoundCause.NO_SPACE, tuple(name for name, each in found.items() if _is_full(each)))
+    if request(state):
+        return Need(RoundCause.REQUESTED, state.record.voters)
+    members = tuple(name for name, each in found.items() if is_due(state, each)) if _may_begin(state) else ()
+    return Need(RoundCause.FRAGMENTED, members) if members else None
+
+
+def is_due(state: ClusterState, database: Database) -> bool:
+    """Return whether a routine round includes this database now. A single member's restart needs an explicit window."""
+    settings = state.spec.maintenance
+    if settings is None or (len(state.record.voters) == 1 and settings.window is None):
+        return False
+    size, peak = database.size, max(database.in_use, state.observed.findings.peak_in_use)
+    is_urgent = size > URGENT * database.quota and size - database.in_use >= size / 10
+    return is_urgent or (is_open(state) and is_fragmented(size, peak, percent=settings.defrag_above_percent))
+
+
+def _may_begin(state: ClusterState) -> bool:
+    """Return whether the last round is long enough ago. A restart resets the clock of periodic compaction."""
+    last, etcd = state.record.maintenance.round, tuning(state.spec)
+    if NO_SPACE in state.observed.etcd.alarms:
+        return False
+    # A little less than a day, so that a short daily window isn't missed every other day.
+    pause = max(DAY - timedelta(hours=1), _retention(etcd.compaction_mode, etcd.compaction_retention))
+    return last is None or abs(now(state) - last.started_at) >= pause
+
+
+def _retention(mode: str, retention: str) -> timedelta:
+    if mode != "Periodic":
+        return timedelta()
+    return timedelta(hours=int(retention)) if retention.isdecimal() else duration(retention)
+
+
+def obstacle(state: ClusterState, membership: Membership, members: Iterable[str]) -> str | None:
+    """Return why one of these members must not be defragmented, and what to change; None if all may."""
+    found = databases(state, membership)
+    for name in (name for name in members if name in found):
+        database, claim = found[name], state.observed.claims.get(name)
+        for version in (membership.statuses[name].version, state.spec.version):
+            if defect := defragmentation_defect(running_version(version)):
+                return defect
+        both = database.size + database.in_use
+        if claim is not None and both > URGENT * (claim.capacity or claim.size):
+            return (
+                f"the volume of {name} has no room for a copy of the database: set storage.size to "
+                f"{quantity(_rounded_up(both / URGENT + LOG_RESERVE))}"
+            )
+        quota = tuning(state.spec_of(name)).quota
+        if quota < database.quota and database.in_use > ROOMY * quota:
+            return (
+                f"{name} would restart with a quota of {quantity(quota)}, which is too small: set a larger etcd.quota"
+            )
+    return None
+
+
+def no_space_repair(state: ClusterState, membership: Membership) -> Repair | str | None:
+    """Return the next part of the repair, or why there is none; None without the alarm or `spec.maintenance`."""
+    settings, found = state.spec.maintenance, databases(state, membership)
+    if settings is None or NO_SPACE not in state.observed.etcd.alarms or not state.record.accepts_clients:
+        return None
+    # One full member raises the alarm again.
+    if absent := sorted(membership.voters.keys() - found.keys()):
+        return f"the repair waits for {', '.join(absent)}"
+    if not any(map(_is_full, found.values())):
+        return Repair.DISARM
+    if state.record.maintenance.running is not None:
+        return "the members are being defragmented"
+    return _frees_space(state, membership, found, compacts=settings.compact_on_no_space)
+
+
+def _frees_space(
+    state: ClusterState, membership: Membership, found: dict[str, Database], *, compacts: bool
+) -> Repair | str:
+    fits = all(each.in_use <= ROOMY * each.quota for each in found.values())
+    if len(recent_repairs(state)) >= REPAIRS_A_DAY:
+        return f"the operator has repaired it {REPAIRS_A_DAY} times within a day: {_more_room(found)}"
+    compacted = state.observed.findings.compacted
+    # Without room, keys that a user has deleted since are compacted, too.
+    if compacts and (compacted is None or (not fits and newest_revision(membership) > compacted)):
+        return Repair.COMPACT
+    if fits:
+        return Repair.DEFRAGMENT
+    what = (
+        "live data fills it: delete keys" if compacts else "maintenance.compactOnNoSpace is false: compact it yourself"
+    )
+    return f"{what}, or {_more_room(found)}"
+
+
+def recent_repairs(state: ClusterState) -> tuple[datetime, ...]:
+    """Return when repairs of NOSPACE began within the last day."""
+    return tuple(time for time in state.record.maintenance.repairs if abs(now(state) - time) < DAY)
+
+
+def newest_revision(membership: Membership) -> int:
+    """Return the newest revision that all voters have."""
+    return min(membership.statuses[name].revision for name in membership.serving)
+
+
+def _is_full(database: Database) -> bool:
+    return database.size > ROOMY * database.quota
+
+
+def _more_room(found: dict[str, Database]) -> str:
+    quota = 2 * max(each.quota for each in found.values())
+    return (
+        f"set etcd.quota to {quantity(quota)} and storage.size to at least "
+        f"{quantity(_rounded_up(2 * quota + LOG_RESERVE))}"
+    )
+
+
+def _rounded_up(size: float) -> int:
+    return -(-int(size) // 2**30) * 2**30
+
+
+def space_blockers(state: ClusterState, membership: Membership) -> Iterator[Blocker]:
+    """Report the alarm NOSPACE, and a defragmentation that is needed but impossible."""
+    if NO_SPACE in state.observed.etcd.alarms:
+        repair = no_space_repair(state, membership)
+        by_hand = "set spec.maintenance to {} to let the operator compact, defragment and disarm the alarm"
+        way = repair if isinstance(repair, str) else "the operator is repairing it" if repair else by_hand
+        message = (
+            f"the database has reached etcd.quota, and etcd accepts only reads and deletions (alarm NOSPACE): {way}"
+        )
+        yield Blocker("accept writes", BlockReason.NO_SPACE, message)
+    running = state.record.maintenance.running
+    wanted = need(state, membership) if running is None else Need(running.cause, running.pending)
+    if wanted is not None and (why := obstacle(state, membership, wanted.members)):
+        yield Blocker("defragment", BlockReason.DEFRAGMENTATION, why)

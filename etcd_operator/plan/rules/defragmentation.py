@@ -1,0 +1,180 @@
+"""Defragments members by restarting them, one at a time, and repairs NOSPACE (docs/adr/0017-maintenance.md).
+
+These rules only say whose turn it is. rollout.py restarts that member like any other, and its next Pod lets etcd
+defragment before it serves.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.backup import BackupPhase
+from etcd_operator.api.conditions import Action
+from etcd_operator.etcd.client import NO_SPACE
+from etcd_operator.maintenance_record import Round, RoundCause, Turn
+from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts import space
+from etcd_operator.plan.facts.hashes import is_in_doubt
+from etcd_operator.plan.facts.loss import claim_terminating
+from etcd_operator.plan.facts.restarts import next_restart
+from etcd_operator.plan.facts.window import now
+from etcd_operator.plan.model import Compact, DisarmAlarms, Plan, save
+from etcd_operator.plan.state import act, wait
+from etcd_operator.resources.quantity import quantity
+
+if TYPE_CHECKING:
+    from etcd_operator.plan.state import ClusterState, Membership
+
+_ACTION = Action.DEFRAGMENT
+
+_WHY = {
+    RoundCause.FRAGMENTED: "much of the database is free",
+    RoundCause.REQUESTED: "a user has asked for it",
+    RoundCause.NO_SPACE: "the database has reached its quota",
+}
+
+
+def advance_round(state: ClusterState) -> Plan | None:
+    """Record the beginning of a round, each member's turn, and the end."""
+    membership, running = state.membership, state.record.maintenance.running
+    if running is not None and running.turn is not None:
+        return _during_turn(state, running, running.turn)
+    if membership is None or not state.record.accepts_clients:
+        return None
+    return _begin(state, membership) if running is None else _next_turn(state, membership, running)
+
+
+def _begin(state: ClusterState, membership: Membership) -> Plan | None:
+    need = space.need(state, membership)
+    if need is None or _hindrance(state, membership, need.cause) or space.obstacle(state, membership, need.members):
+        return None
+    before = state.record.maintenance
+    begun = replace(before, round=Round(need.cause, now(state), need.members))
+    if need.cause is RoundCause.NO_SPACE:
+        begun = replace(begun, repairs=(*space.recent_repairs(state), now(state)))
+    if need.cause is RoundCause.REQUESTED:
+        begun = replace(begun, request=space.request(state))
+    why = f"defragmenting {', '.join(need.members)}: {_WHY[need.cause]}"
+    return save(_ACTION, why, replace(state.record, maintenance=begun))
+
+
+def _next_turn(state: ClusterState, membership: Membership, running: Round) -> Plan | None:
+    """Choose the next member, the leader last. A member without free space doesn't restart."""
+    found = space.databases(state, membership)
+
+    def is_wanted(name: str) -> bool:
+        if name not in found:
+            return name in state.record.voters and running.cause is not RoundCause.FRAGMENTED
+        is_due = running.cause is not RoundCause.FRAGMENTED or space.is_due(state, found[name])
+        return is_due and found[name].size - found[name].in_use >= space.MEBIBYTE
+
+    pending = tuple(filter(is_wanted, running.pending))
+    is_full = NO_SPACE in state.observed.etcd.alarms and state.spec.maintenance is not None
+    # The repair compacts first, so it doesn't continue another round.
+    if not pending or is_full is not (running.cause is RoundCause.NO_SPACE):
+        return _finish(state, running)
+    if _hindrance(state, membership, running.cause) or space.obstacle(state, membership, pending):
+        return None
+    member = min(pending, key=lambda name: (name == membership.leader, name))
+    turn = Turn(member, state.observed.pods[member].meta.uid, found[member].size, now(state))
+    return _saving(state, replace(running, pending=pending, turn=turn), f"{member} is defragmented next")
+
+
+def _during_turn(state: ClusterState, running: Round, turn: Turn) -> Plan | None:
+    membership, pod = state.membership, state.observed.pods.get(turn.member)
+    if turn.member not in state.record.voters:
+        return _saving(state, replace(running, turn=None), f"{turn.member} has left")
+    if pod is None or pod.meta.deleting:
+        return None
+    if pod.meta.uid == turn.pod_uid:
+        why = _why_not_now(state, running, turn)
+        return (
+            _saving(state, replace(running, turn=None), f"{turn.member} isn't defragmented yet: {why}") if why else None
+        )
+    if not turn.started:
+        return _saving(state, replace(running, turn=replace(turn, started=True)), f"{turn.member} is defragmenting")
+    if membership is None or turn.member not in membership.serving:
+        return None
+    return _after_turn(state, running, turn, turn.size - membership.statuses[turn.member].db_size)
+
+
+def _after_turn(state: ClusterState, running: Round, turn: Turn, freed: int) -> Plan:
+    if freed <= 0:
+        failure = f"{turn.member} has restarted, but its file is no smaller: kubectl logs {turn.member} may say why"
+        return _finish(state, replace(running, failure=failure))
+    pending = tuple(name for name in running.pending if name != turn.member)
+    done = replace(running, pending=pending, turn=None, freed=running.freed + freed)
+    return _saving(state, done, f"{turn.member} has freed {_size(freed)}")
+
+
+def _why_not_now(state: ClusterState, running: Round, turn: Turn) -> str | None:
+    """Return what has happened since the member was chosen. It gets its clients back meanwhile."""
+    membership, idle = state.membership, replace(state.record.maintenance, round=replace(running, turn=None))
+    if membership is None:
+        return "there is no quorum"
+    without_turn = state.with_record(replace(state.record, maintenance=idle))
+    return _hindrance(without_turn, membership, running.cause) or space.obstacle(state, membership, (turn.member,))
+
+
+def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -> str | None:
+    """Return what a restart for a defragmentation must wait for. A full database doesn't wait for a backup."""
+    record, backups, pods = state.record, state.observed.backups, state.observed.pods
+    ready = {name for name in membership.serving & membership.remaining & pods.keys() if membership.caught_up(name)}
+    changes = record.joining or record.removing or membership.learners or membership.unmanaged
+    saves = isinstance(backups, Unknown) or any(each.phase is BackupPhase.SAVING for each in backups)
+    found = {
+        "a member isn't healthy": {*record.voters} - ready,
+        "the members are changing": changes or len(record.voters) != state.spec.replicas,
+        "a claim is being deleted": any(claim_terminating(state, name) for name in record.voters),
+        "the members may have different data": is_in_doubt(state),
+        "a restore is being prepared": not isinstance(state.observed.restores, Unknown) and state.observed.restores,
+        "members are restarting with other settings": next_restart(state, membership),
+        "a backup may be running": saves and cause is not RoundCause.NO_SPACE,
+    }
+    return next((why for why, holds in found.items() if holds), None)
+
+
+def _finish(state: ClusterState, running: Round) -> Plan:
+    done = replace(running, pending=(), turn=None, finished_at=now(state))
+    return _saving(state, done, done.failure or f"the defragmentation has freed {_size(done.freed)}")
+
+
+def _saving(state: ClusterState, changed: Round, why: str) -> Plan:
+    return save(_ACTION, why, replace(state.record, maintenance=replace(state.record.maintenance, round=changed)))
+
+
+def _size(size: int) -> str:
+    return quantity(size // space.MEBIBYTE * space.MEBIBYTE) if size >= space.MEBIBYTE else f"{size} bytes"
+
+
+def repair_no_space(state: ClusterState) -> Plan | None:
+    """Compact a full database, and clear the alarm once every member has room. No key is deleted."""
+    membership = state.membership
+    if membership is None or membership.leader is None or state.record.maintenance.turn is not None:
+        return None
+    match space.no_space_repair(state, membership):
+        case space.Repair.COMPACT:
+            step = Compact(
+                tuple(sorted(membership.serving)),
+                space.newest_revision(membership),
+                "compacting all old revisions: the database has reached its quota",
+            )
+            return act(state, Action.COMPACT, step)
+        case space.Repair.DISARM:
+            why = "clearing the alarm NOSPACE: every member has room again"
+            return act(state, Action.DISARM_ALARMS, DisarmAlarms(membership.leader, why, only=NO_SPACE))
+        case _:
+            return None
+
+
+def await_round(state: ClusterState) -> Plan | None:
+    """Report what a round waits for, unless a member has a problem, which is reported instead."""
+    membership, running = state.membership, state.record.maintenance.running
+    if any(pod.problem is not None for pod in state.observed.pods.values()):
+        return None
+    if running is not None and running.turn is not None:
+        return wait(state, _ACTION, f"waiting for {running.turn.member} to defragment and start", soon=True)
+    cause = RoundCause.REQUESTED if space.request(state) else running and running.cause
+    why = membership and cause and _hindrance(state, membership, cause)
+    return wait(state, Action.WAIT_FOR_MAINTENANCE, f"the defragmentation waits: {why}") if why else None

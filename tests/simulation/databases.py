@@ -1,0 +1,36 @@
+"""What the simulated etcd knows beyond its log: the sizes of the database files, damaged values, and alarms."""
+
+from dataclasses import dataclass, replace
+
+from tests.simulation.process import Exit
+
+SMALL = 20480
+
+INCONSISTENT = Exit(1, '{"level":"fatal","msg":"discovery failed","error":"1 found data inconsistency with peers"}')
+"""How a member exits whose initial check finds a peer with another hash."""
+
+
+@dataclass(frozen=True, slots=True)
+class Database:
+    """A file of `size` bytes. Keys take `live` of them, and old revisions `history`. A `flaw` changes its hash."""
+
+    size: int = SMALL
+    live: int = SMALL
+    history: int = 0
+    flaw: str = ""
+
+    @property
+    def in_use(self):
+        """The bytes that aren't free."""
+        return self.live + self.history
+
+    def at_start(self, flags):
+        """Return the database after etcd has started on it with these flags."""
+        threshold = next((int(value) for name, value in flags.items() if "bootstrap-defrag" in name), 0)
+        return replace(self, size=self.in_use) if 0 < threshold * 2**20 <= self.size - self.in_use else self
+
+
+def checks_at_start(flags):
+    """Return whether etcd compares its hash with those of its peers before it serves."""
+    gates = flags.get("feature-gates", "")
+    return "InitialCorruptCheck=true" in gates or flags.get("experimental-initial-corrupt-check") == "true"

@@ -1,0 +1,134 @@
+"""Hashes are compared, and only a member that a trusted quorum outvotes is removed."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from etcd_operator.maintenance_record import HashCheck
+from etcd_operator.observation import Cause, Problem
+from etcd_operator.observation.findings import Comparison
+from etcd_operator.plan.model import CompareHashes
+from etcd_operator.record import PendingCleanup
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.start_options import INITIAL_CHECK
+from tests.builders import (
+    NOW,
+    a_member,
+    a_pod,
+    having,
+    listing,
+    not_responding,
+    with_joining,
+    with_record,
+    without,
+)
+from tests.unit.plan.decide import created_body, decide, steps_of
+from tests.unit.plan.maintained import AGREED, CALM, A, B, C, D, all_report, changed, found, recorded, settings
+
+ALARM = all_report(CALM, errors=("memberID:0 alarm:CORRUPT",))
+DIFFER = replace(AGREED, tried_at=NOW, during_alarm=True, groups=((A, B), (C,)))
+DAMAGED = replace(DIFFER, damaged=(C,), repaired_at=NOW)
+YESTERDAY = NOW - timedelta(days=1)
+NIGHT = {"schedule": "0 2 * * *", "duration": "3h", "timeZone": "Etc/UTC"}
+
+
+def hashes_of(observed):
+    return decide(observed).record.maintenance.hashes
+
+
+def without_traffic(observed, name):
+    return having(observed, a_pod(name, spec=observed.cluster.spec))
+
+
+@pytest.mark.parametrize(
+    ("observed", "compares"),
+    [
+        (CALM, False),
+        (ALARM, True),
+        (recorded(CALM, hashes=replace(AGREED, agreed_at=YESTERDAY)), True),
+        (settings(recorded(CALM, hashes=replace(AGREED, agreed_at=YESTERDAY)), window=NIGHT), False),
+        (settings(recorded(CALM, hashes=replace(AGREED, trusted=(A, B))), window=NIGHT), True),
+        (recorded(CALM, hashes=HashCheck(tried_at=NOW, failure="compacted")), False),
+        (recorded(changed(ALARM, maintenance=None), hashes=HashCheck()), False),
+    ],
+    ids=["calm", "alarm", "daily", "outside the window", "a new member", "just failed", "no maintenance"],
+)
+def test_hashes_are_compared_when_due(observed, compares):
+    assert [type(step) for step in decide(observed).steps] == [CompareHashes] * compares
+
+
+def test_members_become_trusted_only_if_all_voters_agree():
+    before = replace(AGREED, trusted=(A, C))
+    for groups, trusted in ((((A, B, C),), (A, B, C)), (((A, B),), (A, C))):
+        assert hashes_of(found(recorded(CALM, hashes=before), comparison=Comparison(before, groups))).trusted == trusted
+
+
+def test_the_result_of_an_earlier_comparison_does_not_count():
+    assert hashes_of(found(CALM, comparison=Comparison(HashCheck(), DIFFER.groups))) == AGREED
+
+
+def test_a_member_that_may_have_the_leaders_database_loses_its_trust():
+    assert hashes_of(found(CALM, lagging=frozenset({B}))).trusted == (A, C)
+
+
+def test_a_trusted_quorum_names_the_damaged_member():
+    assert hashes_of(recorded(ALARM, hashes=DIFFER)) == DAMAGED
+
+
+@pytest.mark.parametrize(
+    ("observed", "words"),
+    [
+        (recorded(ALARM, hashes=replace(DIFFER, trusted=(A, C))), "may have copied a damaged leader"),
+        (recorded(ALARM, hashes=replace(DIFFER, groups=((A,), (B,), (C,)))), "no quorum with equal hashes"),
+        (recorded(ALARM, hashes=replace(DIFFER, repaired_at=YESTERDAY)), "look for a common cause"),
+        (settings(recorded(ALARM, hashes=DIFFER), replaceCorrupt=False), "replaceCorrupt is false"),
+        (recorded(ALARM, hashes=replace(DIFFER, groups=())), "are equal: if their data is right"),
+    ],
+    ids=["a copy of the leader", "no majority", "a second repair", "switched off", "all agree"],
+)
+def test_nothing_happens_with(observed, words):
+    decision = decide(observed)
+    assert (decision.steps, decision.record) == ((), observed.cluster.record)
+    assert words in decision.blocked[0].message
+
+
+def test_no_member_joins_or_restarts_while_they_differ():
+    differ = recorded(CALM, hashes=replace(DIFFER, trusted=()))
+    assert f"add {D}" not in steps_of(decide(with_joining(changed(differ, replicas=5), D, "orders-fffff")))
+    assert decide(changed(differ, resources={"requests": {"cpu": "1", "memory": "1Gi"}})).steps == ()
+
+
+def test_the_damaged_member_loses_its_clients_and_is_removed():
+    damaged = recorded(ALARM, hashes=DAMAGED)
+    assert steps_of(decide(damaged)) == {f"patch Pod {C}"}
+    assert steps_of(decide(without_traffic(damaged, C))) == {f"remove {C}"}
+
+
+def test_it_is_not_removed_if_no_quorum_would_remain():
+    assert decide(not_responding(without_traffic(recorded(ALARM, hashes=DAMAGED), C), B)).steps == ()
+
+
+def test_a_damaged_leader_hands_over_first():
+    damaged = recorded(ALARM, hashes=replace(DAMAGED, groups=((B, C), (A,)), damaged=(A,)))
+    assert steps_of(decide(without_traffic(damaged, A))) == {f"move leader to {B}"}
+
+
+def test_its_claim_is_kept_and_only_corrupt_is_cleared():
+    removed = listing(not_responding(recorded(ALARM, hashes=DAMAGED), C), a_member(A), a_member(B))
+    assert decide(removed).record.pending_cleanup == (PendingCleanup(C, retain_volume=True),)
+    for kind in (Kind.POD, Kind.SERVICE, Kind.SECRET):
+        removed = without(removed, kind, C)
+    steps = decide(with_record(removed, voters=(A, B), joining=(D,))).steps
+    assert [step.only for step in steps if hasattr(step, "only")] == ["CORRUPT"]
+
+
+def test_a_member_that_fails_the_initial_check_starts_without_it_and_without_clients():
+    problem = Problem(Cause.CRASHING, "found data inconsistency with peers", differs=True)
+    failing = having(not_responding(CALM, B), replace(CALM.pods[B], running=False, problem=problem))
+    unchecked = recorded(failing, hashes=hashes_of(failing))
+    assert f"delete Pod {B}" in steps_of(decide(unchecked))
+    body = created_body(decide(without(unchecked, Kind.POD, B)), "Pod", B)
+    assert body["metadata"]["annotations"][INITIAL_CHECK] == "false"
+    started = without_traffic(recorded(CALM, hashes=hashes_of(failing)), B)
+    assert [type(step) for step in decide(started).steps] == [CompareHashes]
