@@ -6,7 +6,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from e2e.bench import backups, create, faults, idle, in_place, losses, report, restore, rolls, scale
+from e2e.bench import backups, create, faults, idle, in_place, losses, maintenance, report, restore, rolls, scale
 from e2e.bench.backups import LocalScenario
 from e2e.bench.harness import Bench, Scenario
 from e2e.bench.results import NotMeasuredError, missed
@@ -31,6 +31,10 @@ SCENARIOS: dict[str, Scenario | LocalScenario] = {
     "upgrade": rolls.UPGRADE,
     "downgrade": rolls.DOWNGRADE,
     "resize-storage": rolls.RESIZE_STORAGE,
+    "defragment": maintenance.DEFRAGMENT,
+    "defragment-large": maintenance.DEFRAGMENT_LARGE,
+    "nospace": maintenance.NO_SPACE,
+    "corrupt": maintenance.CORRUPT,
     "restore": restore.SCENARIO,
     "restore-in-place": in_place.FROM_BACKUP,
     "restore-from-volumes": in_place.FROM_VOLUMES,

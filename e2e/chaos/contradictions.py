@@ -17,7 +17,7 @@ from etcd_operator.etcd.quorum import quorum
 
 NO_MEMBER = "no member"
 
-UNRELATED_REASONS = frozenset({Reason.ALARM, Reason.TOO_FEW})
+UNRELATED_REASONS = frozenset({Reason.ALARM, Reason.TOO_FEW, Reason.DATA_DIFFERS})
 """Reasons of conditions that don't depend on which members are healthy."""
 
 NOT_UNHEALTHY = frozenset({"Healthy", "Unknown"})

@@ -18,7 +18,7 @@ BASE, WIDE = 3, 5
 
 
 class Kind(StrEnum):
-    """The kinds of faults: of members, nodes, networks, admission and the operator, and restores."""
+    """The kinds of faults: of members, nodes, networks, admission, the operator and the database, and restores."""
 
     KILL = "etcd killed"
     DELETE_POD = "Pod deleted"
@@ -38,6 +38,9 @@ class Kind(StrEnum):
     REJECT_STATUS = "status refused"
     RESTORE_BACKUP = "backup restored"
     LOSE_MAJORITY = "majority lost and restored"
+    FRAGMENT = "database fragmented"
+    FILL_UP = "database full"
+    DAMAGE = "value damaged"
 
 
 OF_THE_OPERATOR = frozenset({Kind.KILL_OPERATOR, Kind.CUT_OPERATOR})
@@ -62,7 +65,7 @@ ROUND = (
     Kind.FREEZE, Kind.ISOLATE, Kind.PARTITION_ALL, Kind.SCALE, *(Kind.KILL_OPERATOR,) * 3, Kind.CUT_OPERATOR,
     Kind.SILENCE,
     Kind.INJECT, Kind.SLOW_WEBHOOK, Kind.DEAD_WEBHOOK, Kind.REJECT_STATUS,
-    Kind.RESTORE_BACKUP, Kind.LOSE_MAJORITY,
+    Kind.RESTORE_BACKUP, Kind.LOSE_MAJORITY, Kind.FRAGMENT, Kind.FILL_UP, Kind.DAMAGE,
 )  # fmt: skip
 """One round of faults. It contains every kind, so that no long run misses one."""
 
@@ -159,7 +162,8 @@ def choose_target(
 
     - The healthy voters that no fault affects form a quorum, except for the few seconds in which all nodes are cut
       apart, and during a restore.
-    - A restore begins while no other fault is active. Only faults of the operator may begin before it is complete.
+    - A restore or a fault of the database begins while no other fault is active.
+      Only faults of the operator may begin before it is complete.
     - Data is lost only while the cluster is healthy, and only faults of the operator may be active at the same time.
     - Only one fault of nodes, networks or admission is active at a time. Otherwise undoing one could undo another one,
       or one could keep another one from being undone.
@@ -179,7 +183,7 @@ def _aim(fault: Fault, view: ClusterView, under_way: Sequence[Target], nodes: Se
             return _aim_at_node(fault, view, under_way, nodes)
         case Kind.PARTITION_ALL | Kind.SILENCE:
             return _aim_at_network(fault, view, under_way)
-        case Kind.SCALE | Kind.RESTORE_BACKUP | Kind.LOSE_MAJORITY:
+        case Kind.SCALE | Kind.RESTORE_BACKUP | Kind.LOSE_MAJORITY | Kind.FRAGMENT | Kind.FILL_UP | Kind.DAMAGE:
             return _aim_at_cluster(fault, view, under_way)
         case Kind.KILL_OPERATOR | Kind.CUT_OPERATOR:
             return _aim_at_operator(fault, view, under_way)
@@ -191,7 +195,8 @@ def _aim_at_cluster(fault: Fault, view: ClusterView, under_way: Sequence[Target]
         return NotPossible("the cluster is being scaled") if scaled else Target(fault)
     if under_way or not view.whole:
         return NotPossible("the cluster isn't healthy")
-    return Target(fault, members=view.voters)
+    victim = _pick(sorted(view.voters), fault) if fault.kind is Kind.DAMAGE else ""
+    return Target(fault, pod=victim, members=view.voters)
 
 
 def _aim_at_member(fault: Fault, view: ClusterView, under_way: Sequence[Target]) -> Target | NotPossible:

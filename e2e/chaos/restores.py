@@ -59,6 +59,7 @@ class Restores:
     done: list[Restored] = field(default_factory=list)
     violations: list[Violation] = field(default_factory=list)
     _begun: EtcdRestore | None = None
+    _compacted: int = 0
 
     def from_backup(self, name: str) -> None:
         """Take a backup while the application writes, and apply an EtcdRestore of it."""
@@ -84,6 +85,14 @@ class Restores:
             self._begun = None
         self.violations += asyncio.run(self._read_back())
 
+    def compact(self) -> None:
+        """Check the writes so far, and then compact their history."""
+        with self.target.etcd() as etcd:
+            revision = max(status.revision for status in etcd.statuses().values())
+            self.check()
+            etcd.compact(revision)
+        self._compacted = revision
+
     def _finish(self, restore: EtcdRestore) -> None:
         """Record the restore when it is complete. Delete it and the old claims, as users do afterwards."""
         status, kube, namespace = restore.completes(), self.target.kube, self.target.namespace
@@ -104,9 +113,10 @@ class Restores:
         members = tuple(endpoints(self.target.kube, self.target.namespace, self.target.name).values())
         history, client = without_discarded(self.history(), self.done), Client()
         first = self.done[-1].first if self.done else 0
+        kept = max(first, self._compacted)
         try:
-            found = list(await lost(client, [it for it in history if it.acknowledged and it.revision > first], members))
-            for key in sorted({each.key for each in history}) if self.done else ():
+            found = list(await lost(client, [it for it in history if it.acknowledged and it.revision > kept], members))
+            for key in sorted({each.key for each in history}) if first > self._compacted else ():
                 read = await client.read(members[0], key, revision=first, within=QUORUM_TIMEOUT)
                 found += filter(None, [wrong_start(history, self.done[-1], key, read)])
         finally:

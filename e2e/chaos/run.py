@@ -21,6 +21,7 @@ from e2e.cluster import Cluster
 from e2e.support.clusters import EtcdCluster
 from e2e.support.etcd import endpoints
 from e2e.support.kube import Json
+from e2e.support.maintenance import QUICK_ALARM
 from e2e.support.operator import Operator
 from e2e.support.waiting import eventually
 from etcd_operator.etcd.errors import EtcdError
@@ -43,7 +44,12 @@ EVENTS_KEPT = 3000.0
 SPEC: Json = {
     "recovery": {"replaceAfter": f"{REPLACE_AFTER}s"},
     # Keep all revisions, because each write is read at its own revision in the end.
-    "etcd": {"autoCompaction": {"mode": "Revision", "retention": "1000000000"}},
+    "etcd": {
+        "autoCompaction": {"mode": "Revision", "retention": "1000000000"},
+        "quota": "64Mi",
+        "extraArgs": QUICK_ALARM,
+    },
+    "maintenance": {"compactOnNoSpace": False},
 }
 
 

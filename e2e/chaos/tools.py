@@ -3,12 +3,14 @@
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import combinations
 
 from deploy.render import NAMESPACE
 from e2e.chaos.faults import BASE, WIDE, Target, rejection_message
 from e2e.chaos.faults import Kind as Fault
 from e2e.chaos.restores import Restores
+from e2e.chaos.upkeep import Upkeep
 from e2e.cluster import Cluster, ExistingClusterError, LocalClusterError
 from e2e.cluster.firewall import CHAIN
 from e2e.cluster.waiting import until
@@ -68,7 +70,7 @@ class Tools:
                 self._remove_admission()
             case Fault.KILL | Fault.DELETE_POD | Fault.LOSE_VOLUME | Fault.KILL_OPERATOR:
                 pass
-            case Fault.RESTORE_BACKUP | Fault.LOSE_MAJORITY:
+            case Fault.RESTORE_BACKUP | Fault.LOSE_MAJORITY | Fault.FRAGMENT | Fault.FILL_UP | Fault.DAMAGE:
                 pass
 
     def restore(self) -> None:
@@ -90,6 +92,7 @@ class Tools:
 
     @property
     def _actions(self) -> Mapping[Fault, Callable[[Target], None]]:
+        upkeep = Upkeep(self.cluster, self.target, self.restores)
         return {
             Fault.KILL: self._kill,
             Fault.DELETE_POD: self._delete_pod,
@@ -109,7 +112,17 @@ class Tools:
             Fault.REJECT_STATUS: lambda aim: self._install(aim, no_updates(self.target, rejection_message(aim.fault))),
             Fault.RESTORE_BACKUP: lambda aim: self.restores.from_backup(f"fault-{aim.fault.number}"),
             Fault.LOSE_MAJORITY: lambda _: self.restores.from_volumes(),
+            Fault.FRAGMENT: lambda aim: upkeep.fragment(partial(self._interrupt, aim)),
+            Fault.FILL_UP: lambda aim: upkeep.fill_up(partial(self._interrupt, aim)),
+            Fault.DAMAGE: lambda aim: upkeep.damage(aim.pod, partial(self._interrupt, aim)),
         }
+
+    def _interrupt(self, aim: Target) -> None:
+        """Kill the operator or a member during a repair, by turns."""
+        if aim.fault.number % 2:
+            self.operator.kill_leader()
+        else:
+            self.target.kube.delete(Kind.POD, self.target.namespace, self.target.members()[-1], grace_seconds=1)
 
     def _kill(self, aim: Target) -> None:
         until(lambda: self._killed(aim.pod), f"etcd of {aim.pod} is killed", seconds=KNOWN_WITHIN)

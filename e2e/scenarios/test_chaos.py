@@ -28,6 +28,9 @@ FAULTS = (
     Fault(9, Kind.RESTORE_BACKUP, seconds=0, pause=3, pick=0),
     Fault(10, Kind.KILL_OPERATOR, seconds=0, pause=0, pick=0),
     Fault(11, Kind.LOSE_MAJORITY, seconds=0, pause=0, pick=0),
+    Fault(12, Kind.FRAGMENT, seconds=0, pause=0, pick=0),
+    Fault(13, Kind.FILL_UP, seconds=0, pause=0, pick=0),
+    Fault(15, Kind.DAMAGE, seconds=0, pause=0, pick=0),
 )
 
 

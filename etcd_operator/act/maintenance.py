@@ -20,6 +20,9 @@ WITHIN = 300.0
 
 READ_WITHIN = 5.0
 
+COMMITS = 3
+"""Each request to compact ends with a commit. The pages of one count as free only after later ones."""
+
 ATTEMPTS = 6
 """Comparisons before the operator gives up for now. Under constant compaction, some aren't comparable."""
 
@@ -41,7 +44,8 @@ async def compact(etcd: EtcdClient, members: Sequence[Endpoint], revision: int) 
             if error.reason is not Refusal.COMPACTED:
                 raise
 
-    await asyncio.gather(*map(on, members))
+    for _ in range(COMMITS):
+        await asyncio.gather(*map(on, members))
 
 
 async def compare_hashes(etcd: EtcdClient, members: Sequence[Endpoint]) -> Groups:

@@ -1,0 +1,64 @@
+"""Faults that the cluster's maintenance repairs: a fragmented, a full and a damaged database.
+
+Each needs a compaction, so the writes before it are read at their own revisions first.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from e2e.chaos.restores import Restores
+from e2e.cluster import Cluster
+from e2e.support import maintenance
+from e2e.support.clusters import EtcdCluster
+from e2e.support.kube import Kind
+from e2e.support.waiting import eventually
+
+
+@dataclass(frozen=True, slots=True)
+class Upkeep:
+    """Each method returns when the operator has finished. It calls `meanwhile` when the operator has begun."""
+
+    cluster: Cluster
+    target: EtcdCluster
+    restores: Restores
+
+    def fragment(self, meanwhile: Callable[[], None]) -> None:
+        """Free some space, and ask for a defragmentation."""
+        before = self._prepare()
+        maintenance.fill(self.target, keys=1, writes=8)
+        self.restores.compact()
+        maintenance.request_defragmentation(self.target)
+        self._await_round(before, meanwhile)
+
+    def fill_up(self, meanwhile: Callable[[], None]) -> None:
+        """Overwrite a key until etcd raises NOSPACE."""
+        before = self._prepare()
+        maintenance.fill(self.target, keys=1)
+        self.restores.compact()
+        self._await_round(before, meanwhile)
+
+    def damage(self, member: str, meanwhile: Callable[[], None]) -> None:
+        """Change a value on the disk of `member`. Its claim is deleted afterwards, as a user would."""
+        self._prepare()
+        maintenance.damage_a_value(self.cluster, self.target, member)
+        self.restores.compact()
+        eventually(lambda: self.target.status()["maintenance"]["hashCheck"]["repairedAt"])
+        meanwhile()
+        maintenance.is_replaced(self.target, member)
+        self.target.kube.delete(Kind.CLAIM, self.target.namespace, member)
+
+    def _prepare(self) -> dict[str, object]:
+        """Lift the limits on the number of repairs, and return the last defragmentation."""
+        self.restores.check()
+        patch = '--patch={"status":{"maintenance":{"noSpaceRepairs":null,"hashCheck":{"repairedAt":null}}}}'
+        name = (f"--namespace={self.target.namespace}", "patch", "etcd", self.target.name)
+        self.target.kube.kubectl(*name, "--subresource=status", "--type=merge", patch)
+        return maintenance.last_round(self.target)
+
+    def _await_round(self, before: dict[str, object], meanwhile: Callable[[], None]) -> None:
+        def has_begun() -> None:
+            assert maintenance.last_round(self.target) != before, self.target.status()["plan"]
+
+        eventually(has_begun)
+        meanwhile()
+        maintenance.defragmented(self.target, after=before)
