@@ -50,12 +50,12 @@ def test_an_annotation_defragments_each_member_while_clients_write(cluster, orde
 
 
 def test_a_full_database_is_repaired_and_live_data_needs_a_larger_quota(orders):
-    orders.apply(maintenance={}, etcd={"quota": "16Mi"}).becomes_healthy()
+    orders.apply(maintenance={}, etcd={"quota": "64Mi"}).becomes_healthy()
     assert fill(orders, keys=1)
     assert defragmented(orders)["cause"] == "NoSpace"
-    assert fill(orders, keys=100)
-    orders.becomes_blocked("NoSpace", "live data fills it: delete keys, or set etcd.quota to 32Mi")
-    orders.change(etcd={"quota": "32Mi"})
+    assert fill(orders, keys=1000)
+    orders.becomes_blocked("NoSpace", "live data fills it: delete keys, or set etcd.quota to 128Mi")
+    orders.change(etcd={"quota": "128Mi"})
     orders.becomes_healthy()
     with orders.etcd() as etcd:
         assert (etcd.get("large-0"), etcd.get("large-20")) == (VALUE, VALUE)

@@ -8,10 +8,11 @@ ALL = (
         ("maintenance waits for unhealthy members", "{*record.voters} - ready,", "False,"),
         (
             "maintenance waits for a membership change",
-            "changes or len(record.voters) != state.spec.replicas,",
+            "record.joining or len(record.voters) != state.spec.replicas,",
             "False,",
         ),
-        ("maintenance waits for a backup", "saves and cause is not RoundCause.NO_SPACE,", "False,"),
+        ("maintenance waits for a backup", ": saves,", ": False,"),
+        ("maintenance waits for a comparison", ": awaits_comparison(state, membership),", ": False,"),
         ("maintenance waits for a rollout", ": next_restart(state, membership),", ": False,"),
         ("maintenance waits while members differ", ": is_in_doubt(state),", ": False,"),
         (
@@ -62,6 +63,7 @@ ALL = (
         ("maintenance trusts only if all voters agree", "if {*compared} >= membership.voters.keys():", "if True:"),
         ("maintenance lets no member join while they differ", "under_way=True", "under_way=False"),
         ("maintenance moves leadership from a damaged member", "if membership.leader in damaged:", "if False:"),
+        ("maintenance waits for a lost node while they differ", "set() if record.maintenance.hashes.groups else ", ""),
         ("maintenance keeps a quorum", " if can_remove(membership, name) else None", ""),
         ("maintenance of damage leaves NOSPACE raised", ", only=CORRUPT", ""),
     ),
@@ -89,6 +91,12 @@ ALL = (
     ),
     *mutations(
         "plan/rules/desired_members.py",
+        ("maintenance keeps each claim while in doubt", "may_be_needed = is_in_doubt(state) or ", "may_be_needed = "),
+        (
+            "maintenance gives up a learner while in doubt",
+            "joining in membership.learners and is_in_doubt(state):",
+            "False:",
+        ),
         ("maintenance keeps a volume from an earlier time", ", retain_volume=name in outdated(state)", ""),
     ),
     *mutations(

@@ -74,6 +74,6 @@ ALL = (
     *mutations(
         "controllers/backup/plan.py",
         ("no backup starts during a rollback", "    if cluster.record.rolled_back:", "    if False:"),
-        ("no backup is pruned during a rollback", "if rolled_back and not job.ended", "if False"),
+        ("no backup is pruned during a rollback", "if is_wrong and not job.ended", "if False"),
     ),
 )

@@ -6,7 +6,7 @@
 | M2 | CORRUPT is disarmed only when no member has damaged data, and NOSPACE only when each has room |
 | M3 | no member joins while the operator knows that the members differ |
 | M4 | nothing is compacted without NOSPACE, or against the spec |
-| M5 | a member restarts for a defragmentation only while all voters are healthy, and no member joins or leaves |
+| M5 | a member restarts for a defragmentation only while all voters are healthy, and none is a learner or leaves |
 """
 
 from etcd_operator.resources.kinds import Kind
@@ -57,5 +57,5 @@ def _check_deletion(world, call):
         require(world, not is_ours, f"M1: deletes the claim of a damaged member: {call}")
     turn = record.maintenance.turn
     if call.kind is Kind.POD and turn is not None and call.name == turn.member and call.name in known.healthy:
-        calm = known.healthy >= set(record.voters) and not (record.joining or record.removing)
+        calm = known.healthy >= set(record.voters) and not (known.learners or record.removing)
         require(world, calm or bool(world.stale_kinds), f"M5: {call}")

@@ -141,8 +141,8 @@ def _repairs(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
     maintenance = cluster.record.maintenance
     if maintenance.turn is not None and abs(observed.at - maintenance.turn.since) < DEFRAGMENTS_WITHIN:
         yield f"{maintenance.turn.member} is being defragmented"
-    if maintenance.hashes.damaged:
-        yield f"the damaged member {', '.join(maintenance.hashes.damaged)} is being removed"
+    if maintenance.hashes.groups:
+        yield f"the members of EtcdCluster {cluster.meta.name} have different data"
     if cluster.record.rolled_back:
         yield f"the data of EtcdCluster {cluster.meta.name} was rolled back"
 
@@ -187,8 +187,9 @@ def _why_interrupted(observed: BackupObservation, job: BackupJob) -> str:
     if job.pod_ends_by is not None and observed.at - job.pod_ends_by > POD_ENDS_WITHIN:
         # Kubernetes starts no other Pod before this one has ended, which a lost node never reports.
         return "its node is lost; another Job continues"
-    rolled_back = observed.cluster is not None and observed.cluster.record.rolled_back
-    return "the data was rolled back, so no backup may be pruned" if rolled_back and not job.ended else ""
+    record = None if observed.cluster is None else observed.cluster.record
+    is_wrong = record is not None and (record.rolled_back or record.maintenance.hashes.groups)
+    return "the data may be wrong, so no backup may be pruned" if is_wrong and not job.ended else ""
 
 
 def _cause(observed: BackupObservation, job: BackupJob) -> str:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.times import timestamp
-from etcd_operator.etcd.client import CORRUPT
+from etcd_operator.etcd.client import CORRUPT, NO_SPACE
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.plan.facts.window import is_open, now
 from etcd_operator.plan.model import Blocker
@@ -56,10 +56,28 @@ def is_comparison_due(state: ClusterState, membership: Membership) -> bool:
     if is_in_doubt(state):
         is_new = membership.serving != {*hashes.compared} or bool(hashes.failure)
         return is_new or not _is_recent(state, hashes.tried_at, AGAIN)
-    if membership.serving != membership.voters.keys() or record.joining or record.maintenance.running is not None:
+    return _is_routine_due(state, membership)
+
+
+def _is_routine_due(state: ClusterState, membership: Membership) -> bool:
+    record, hashes = state.record, state.record.maintenance.hashes
+    if membership.serving != membership.voters.keys() or membership.learners or record.maintenance.turn is not None:
         return False
-    is_routine = is_open(state) and not _is_recent(state, hashes.agreed_at, ROUTINE)
-    return is_routine or not membership.serving <= {*hashes.trusted}
+    if not membership.serving <= {*hashes.compared}:
+        return True
+    if not membership.serving <= {*hashes.trusted}:
+        # A member that keeps lagging must not cause one comparison after the other.
+        is_awaited = record.maintenance.running is not None or NO_SPACE in state.observed.etcd.alarms
+        return not _is_recent(state, hashes.tried_at, AGAIN_IF_URGENT if is_awaited else AGAIN)
+    return is_open(state) and not _is_recent(state, hashes.agreed_at, ROUTINE)
+
+
+def awaits_comparison(state: ClusterState, membership: Membership) -> bool:
+    """Return whether no member may restart yet: each might get the database of a leader that is damaged."""
+    hashes = state.record.maintenance.hashes
+    if state.spec.maintenance is None or membership.size == 1 or hashes.failure:
+        return False
+    return not membership.serving <= {*hashes.trusted} or is_comparison_due(state, membership)
 
 
 def _is_recent(state: ClusterState, time: datetime | None, within: timedelta) -> bool:

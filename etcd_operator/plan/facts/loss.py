@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.facts.credentials import may_bootstrap
+from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.record import RemovalCause
 
 if TYPE_CHECKING:
@@ -72,7 +73,8 @@ def _data_lost(state: ClusterState, member: str) -> Loss | None:
     elif claim.lost:
         words = f"Kubernetes reports that the volume of claim {member} is gone"
     elif pod is not None and pod.problem is not None and pod.problem.cause in _DATA:
-        words = pod.problem.message
+        # After an accepted rollback, its next attempt passes the start check.
+        words = pod.problem.message if pod.problem.revision is None or member in outdated(state) else ""
     else:
         words = _wrong_member_data(state, member)
     return Loss(RemovalCause.DATA_LOST, words, observed.at) if words else None

@@ -120,7 +120,10 @@ def _may_begin(state: ClusterState) -> bool:
 def _retention(mode: str, retention: str) -> timedelta:
     if mode != "Periodic":
         return timedelta()
-    return timedelta(hours=int(retention)) if retention.isdecimal() else duration(retention)
+    try:
+        return timedelta(hours=int(retention)) if retention.isdecimal() else duration(retention)
+    except OverflowError:  # etcd never compacts
+        return timedelta()
 
 
 def obstacle(state: ClusterState, membership: Membership, members: Iterable[str]) -> str | None:

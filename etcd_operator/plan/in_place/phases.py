@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.api.restore import InPlacePhase as Phase
 from etcd_operator.etcd.errors import hex_id
+from etcd_operator.maintenance_record import Maintenance
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.check import checked
 from etcd_operator.plan.facts.credentials import unusable_cas
@@ -181,6 +182,7 @@ class _Moment:
             replaces=tuple(dict.fromkeys((*old.replaces, *earlier_uids(self.state, request.spec)))),
             replaced=(*old.replaced, replaced)[-REPLACED_KEPT:],
             abandoned=old.abandoned,
+            maintenance=Maintenance(request=old.maintenance.request),
         )
         return replace(plan, record=record)
 

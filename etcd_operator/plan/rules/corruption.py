@@ -97,20 +97,28 @@ def _saving(state: ClusterState, hashes: HashCheck, why: str) -> Plan | None:
 
 
 def repair_corruption(state: ClusterState) -> Plan | None:
-    """While members may have different data, find out which one is damaged, remove it, and let nothing else happen.
-
-    A member whose data is lost can still be removed: that is how a user replaces one.
-    """
-    membership, leaving = state.membership, state.record.removing
+    """While members may have different data, find out which one is damaged, remove it, and let nothing else happen."""
+    membership = state.membership
     if membership is None or not is_in_doubt(state):
         return None
     hashes = state.record.maintenance.hashes
     plan = _remove_damaged(state, membership) if hashes.damaged else compare_hashes(state)
-    is_lost = leaving is not None and leaving.cause is RemovalCause.DATA_LOST and leaving.member in membership.voters
-    if plan is None and is_lost and not membership.learners:
+    if plan is None and _may_reconfigure(state, membership):
         return None
     held = Plan(Action.WAIT_FOR_MAINTENANCE, "no member joins or restarts until all have the same data", state.record)
     return replace(plan or held, under_way=True)
+
+
+def _may_reconfigure(state: ClusterState, membership: Membership) -> bool:
+    """Return whether the next change only removes a learner, which may have copied the damage, or a lost member.
+
+    If the members are known to differ, one on a lost node may be the only one with the right data.
+    """
+    record, leaving = state.record, state.record.removing
+    if membership.learners:
+        return membership.learners.keys().isdisjoint(record.joining)
+    causes = {RemovalCause.DATA_LOST} | (set() if record.maintenance.hashes.groups else {RemovalCause.NODE_LOST})
+    return leaving is not None and leaving.cause in causes and leaving.member in membership.voters
 
 
 def _remove_damaged(state: ClusterState, membership: Membership) -> Plan | None:

@@ -15,7 +15,7 @@ from etcd_operator.etcd.client import NO_SPACE
 from etcd_operator.maintenance_record import Round, RoundCause, Turn
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts import space
-from etcd_operator.plan.facts.hashes import is_in_doubt
+from etcd_operator.plan.facts.hashes import awaits_comparison, is_in_doubt
 from etcd_operator.plan.facts.loss import claim_terminating
 from etcd_operator.plan.facts.restarts import next_restart
 from etcd_operator.plan.facts.window import now
@@ -118,20 +118,26 @@ def _why_not_now(state: ClusterState, running: Round, turn: Turn) -> str | None:
 
 
 def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -> str | None:
-    """Return what a restart for a defragmentation must wait for. A full database doesn't wait for a backup."""
+    """Return what a restart for a defragmentation must wait for. A full database waits only for its safety."""
     record, backups, pods = state.record, state.observed.backups, state.observed.pods
     ready = {name for name in membership.serving & membership.remaining & pods.keys() if membership.caught_up(name)}
-    changes = record.joining or record.removing or membership.learners or membership.unmanaged
+    changes = record.removing or membership.learners or membership.unmanaged
     saves = isinstance(backups, Unknown) or any(each.phase is BackupPhase.SAVING for each in backups)
-    found = {
+    found: dict[str, object] = {
         "a member isn't healthy": {*record.voters} - ready,
-        "the members are changing": changes or len(record.voters) != state.spec.replicas,
+        "the members are changing": changes,
         "a claim is being deleted": any(claim_terminating(state, name) for name in record.voters),
         "the members may have different data": is_in_doubt(state),
-        "a restore is being prepared": not isinstance(state.observed.restores, Unknown) and state.observed.restores,
         "members are restarting with other settings": next_restart(state, membership),
-        "a backup may be running": saves and cause is not RoundCause.NO_SPACE,
+        "the members' hashes are compared first": awaits_comparison(state, membership),
     }
+    if cause is not RoundCause.NO_SPACE:
+        restores = state.observed.restores
+        found |= {
+            "the cluster is being resized": record.joining or len(record.voters) != state.spec.replicas,
+            "a restore is being prepared": not isinstance(restores, Unknown) and restores,
+            "a backup may be running": saves,
+        }
     return next((why for why, holds in found.items() if holds), None)
 
 
@@ -175,6 +181,7 @@ def await_round(state: ClusterState) -> Plan | None:
         return None
     if running is not None and running.turn is not None:
         return wait(state, _ACTION, f"waiting for {running.turn.member} to defragment and start", soon=True)
-    cause = RoundCause.REQUESTED if space.request(state) else running and running.cause
+    wanted = running or (membership and space.need(state, membership))
+    cause = wanted.cause if wanted and (running or wanted.cause is not RoundCause.FRAGMENTED) else None
     why = membership and cause and _hindrance(state, membership, cause)
     return wait(state, Action.WAIT_FOR_MAINTENANCE, f"the defragmentation waits: {why}") if why else None

@@ -15,6 +15,7 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import may_remove_dead
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.facts.credentials import bootstrap_disabled
+from etcd_operator.plan.facts.hashes import is_in_doubt
 from etcd_operator.plan.facts.loss import loss, node_is_back
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
@@ -45,9 +46,8 @@ def sync_membership(state: ClusterState) -> Plan | None:
     dropped = tuple(name for name in record.joining if name not in membership.entries and _has_started(state, name))
     if not (votes or removed or dropped):
         return None
-    keep = state.spec.storage.when_scaled is WhenScaled.RETAIN or bool(
-        record.removing and record.removing.retain_volume
-    )
+    may_be_needed = is_in_doubt(state) or bool(record.removing and record.removing.retain_volume)
+    keep = state.spec.storage.when_scaled is WhenScaled.RETAIN or may_be_needed
     ours = record.removing.member if record.removing is not None else None
     settled = replace(
         record,
@@ -199,6 +199,8 @@ def _should_give_up(state: ClusterState, membership: Membership, record: Members
     pod = state.observed.pods.get(joining)
     problem = None if pod is None else pod.problem
     if waits_for_outdated_claim(state, joining) or _is_lost(state, joining):
+        return True
+    if joining in membership.learners and is_in_doubt(state):  # it may have copied a damaged leader
         return True
     if problem is None:
         return False

@@ -8,8 +8,9 @@ import pytest
 from etcd_operator.maintenance_record import HashCheck
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.observation.findings import Comparison
-from etcd_operator.plan.model import CompareHashes
-from etcd_operator.record import PendingCleanup
+from etcd_operator.plan.disruptions import disruptions
+from etcd_operator.plan.model import CompareHashes, Remove
+from etcd_operator.record import PendingCleanup, Removal, RemovalCause
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.start_options import INITIAL_CHECK
 from tests.builders import (
@@ -20,10 +21,11 @@ from tests.builders import (
     listing,
     not_responding,
     with_joining,
+    with_learner,
     with_record,
     without,
 )
-from tests.unit.plan.decide import created_body, decide, steps_of
+from tests.unit.plan.decide import cluster_state, created_body, decide, steps_of
 from tests.unit.plan.maintained import AGREED, CALM, A, B, C, D, all_report, changed, found, recorded, settings
 
 ALARM = all_report(CALM, errors=("memberID:0 alarm:CORRUPT",))
@@ -132,3 +134,29 @@ def test_a_member_that_fails_the_initial_check_starts_without_it_and_without_cli
     assert body["metadata"]["annotations"][INITIAL_CHECK] == "false"
     started = without_traffic(recorded(CALM, hashes=hashes_of(failing)), B)
     assert [type(step) for step in decide(started).steps] == [CompareHashes]
+
+
+def test_a_member_that_keeps_lagging_causes_no_series_of_comparisons():
+    assert decide(recorded(CALM, hashes=replace(AGREED, tried_at=NOW, trusted=(A, C)))).steps == ()
+
+
+def test_a_learner_is_given_up_while_the_members_differ():
+    observed = with_learner(changed(recorded(CALM, hashes=replace(DIFFER, trusted=())), replicas=5), D)
+    assert D not in decide(observed).record.joining
+
+
+def test_the_claim_is_kept_if_the_member_is_removed_for_another_reason():
+    removed = listing(not_responding(recorded(ALARM, hashes=DAMAGED), C), a_member(A), a_member(B))
+    scaled = with_record(removed, removing=Removal(C, RemovalCause.SCALE_DOWN, ""))
+    assert decide(scaled).record.pending_cleanup == (PendingCleanup(C, retain_volume=True),)
+
+
+@pytest.mark.parametrize(("groups", "removes"), [((), True), (DIFFER.groups, False)])
+def test_a_member_on_a_lost_node_is_removed_unless_it_may_have_the_only_right_data(groups, removes):
+    hashes = replace(AGREED, tried_at=NOW, compared=(A, B), groups=groups, trusted=(), unchecked=(C,))
+    observed = with_record(
+        not_responding(recorded(CALM, hashes=hashes), C), removing=Removal(C, RemovalCause.NODE_LOST, "")
+    )
+    assert (
+        any(isinstance(step, Remove) for plan in disruptions(cluster_state(observed)) for step in plan.steps) is removes
+    )

@@ -222,3 +222,17 @@ def test_everything_survives_in_the_status():
     )
     whole = Maintenance(replace(ROUND, turn=TURN, freed=5, finished_at=NOW, failure="no"), "1", (NOW,), hashes)
     assert read_maintenance(maintenance_status(whole)) == whole
+
+
+def test_no_further_member_restarts_until_one_that_lagged_was_compared():
+    lagged = recorded(FRAGMENTED, round=ROUND, hashes=replace(AGREED, trusted=(A, C)))
+    assert (round_of(lagged).turn, steps_of(decide(lagged))) == (None, {"compare all"})
+
+
+def test_a_full_database_does_not_wait_for_members_that_find_no_node():
+    assert round_of(with_joining(changed(COMPACTED, replicas=5), D, "orders-fffff", ready=False))
+
+
+def test_a_retention_that_never_ends_is_no_error():
+    etcd = {"quota": "1Gi", "autoCompaction": {"mode": "Periodic", "retention": "99999999999h"}}
+    assert decide(changed(CALM, etcd=etcd)).record == CALM.cluster.record

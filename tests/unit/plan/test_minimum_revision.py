@@ -70,3 +70,7 @@ def test_without_one_the_cluster_is_rolled_back():
 
 def test_refusals_from_before_an_acceptance_are_no_new_rollback():
     assert not decide(with_record(refused(not_responding(CALM), A, B), rollback=ACCEPTED)).record.rolled_back
+
+
+def test_a_member_whose_refusal_no_longer_counts_is_not_replaced():
+    assert decide(with_record(refused(not_responding(CALM, B), B), rollback=ACCEPTED)).record.removing is None
