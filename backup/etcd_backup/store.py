@@ -31,6 +31,7 @@ from botocore.exceptions import (
 from botocore.parsers import ResponseParserError
 from urllib3.exceptions import HTTPError
 
+from etcd_backup.body import Body, mark_as_sent
 from etcd_backup.client import new_client
 from etcd_backup.errors import DamagedError, StoreError
 from etcd_backup.explain import code_of, is_denied, may_pass, refusal, silence, status_of
@@ -42,7 +43,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
     from etcd_backup.location import Location
-    from etcd_backup.pipeline import Pipeline
 
 _ATTEMPTS = 6
 _FIRST_PAUSE = 0.1
@@ -51,7 +51,6 @@ _LARGEST_DOCUMENT = LIMITS.size + 1
 _MOST_PAGES = 2000
 _MOST_OBJECTS = 500_000
 _LONGEST_KEY = 1024
-_READ_SIZE = 256 * 1024
 
 
 class _LostError(Exception):
@@ -102,7 +101,7 @@ class Store:
         self.hides_missing = False
         self._deadline = deadline
         self._client = new_client(location)
-        self._client.meta.events.register("before-send.s3.UploadPart", _sends)
+        self._client.meta.events.register("before-send.s3.UploadPart", mark_as_sent)
 
     def list(self, path: str = "") -> Listing:
         """All objects below `path`. Raises StoreError if the listing may be incomplete."""
@@ -411,53 +410,3 @@ def _is_time(value: object) -> TypeGuard[datetime]:
 def _digest(content: bytes | memoryview) -> str:
     """The hash with which a store finds out that it got something else: the only one that every store knows."""
     return b64encode(hashlib.md5(content, usedforsecurity=False).digest()).decode()
-
-
-def _sends(request: Any, **_: Any) -> None:
-    """Called by botocore when it has read a part to sign it, and is about to read it again to send it."""
-    request.body.is_sent = True
-
-
-class Body:
-    """One part of an upload, as a file for botocore.
-
-    It is sent in pieces, so that a slow connection isn't taken for a dead one, and a stopped transfer ends soon. Pieces
-    that are only read, or sent again, are no progress: each new connection takes some into its buffers.
-    """
-
-    def __init__(self, content: memoryview, pipeline: Pipeline) -> None:
-        self.content = content
-        self.pipeline = pipeline
-        self.is_sent = False
-        self._position = 0
-        self._furthest = 0
-
-    def __len__(self) -> int:
-        return len(self.content)
-
-    def read(self, size: int = -1) -> bytes:
-        """The next piece. It is larger than http.client asks for, which takes any size: fewer calls, less CPU."""
-        self.pipeline.require_running()
-        piece = bytes(self.content[self._position : self._position + max(size, _READ_SIZE)])
-        self._position += len(piece)
-        if self.is_sent and self._position > self._furthest:
-            self._furthest = self._position
-            self.pipeline.progressed()
-        return piece
-
-    def restart(self) -> None:
-        """Begin another attempt to send the part."""
-        self._position, self.is_sent = 0, False
-
-    def was_answered(self) -> None:
-        """Let the next attempt count as progress, because the store has read this one."""
-        self._furthest = 0
-
-    def seek(self, position: int, whence: int = 0) -> int:
-        """Continue at another position."""
-        self._position = position + (0, self._position, len(self.content))[whence]
-        return self._position
-
-    def tell(self) -> int:
-        """Where the next piece begins."""
-        return self._position

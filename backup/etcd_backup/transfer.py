@@ -7,9 +7,9 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from etcd_backup.body import Body
 from etcd_backup.errors import StoreError
 from etcd_backup.pipeline import BLOCK
-from etcd_backup.store import Body
 
 if TYPE_CHECKING:
     from etcd_backup.pipeline import Pipe, Pipeline

@@ -10,10 +10,11 @@ from unittest.mock import Mock
 import pytest
 from botocore.exceptions import ClientError
 
+from etcd_backup.body import Body
 from etcd_backup.errors import StoreError
 from etcd_backup.location import Location
 from etcd_backup.manifest import RestoreTest
-from etcd_backup.store import Body, Store
+from etcd_backup.store import Store
 from etcd_backup.verify import record
 from tests.integration.backup import seaweedfs
 from tests.unit.backup.backups import manifest
