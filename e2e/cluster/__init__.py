@@ -77,6 +77,9 @@ class Cluster(Protocol):
     def have_store(self) -> str:
         """Make sure that Pods can use the image of SeaweedFS, an S3 server, on all nodes. Return its name."""
 
+    def have_monitoring(self) -> None:
+        """Make sure that Pods can use the images of Prometheus, Alertmanager and the Prometheus Operator."""
+
     def exec_on_node(self, node: str, command: Sequence[str]) -> str:
         """Run `command` on a node and return its output."""
 

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from e2e.cluster import builds, images, prebuilt
+from e2e.cluster import builds, images, prebuilt, promtool
 
 _KUBERNETES = tuple(program for programs in prebuilt.KUBERNETES_PACKAGES.values() for program in programs)
 _ETCD = ("etcd", "etcdctl", "etcdutl")
@@ -11,6 +11,8 @@ _OTHERS = {
     "coredns": prebuilt.COREDNS.install,
     "helm": prebuilt.HELM.install,
     "local-path-provisioner": builds.LOCAL_PATH.build,
+    "prometheus": prebuilt.PROMETHEUS.install,
+    "promtool": promtool.install,
     "versitygw": builds.VERSITYGW.build,
 }
 
@@ -19,8 +21,9 @@ def ensure(program: str, *, version: str | None = None) -> Path:
     """Return the path of an executable `program`. Download or build it first if the cache doesn't have it.
 
     `program` is kube-apiserver, kube-controller-manager, kube-scheduler, kube-proxy, kubelet, kubectl, etcd, etcdctl,
-    etcdutl, actionlint, coredns, helm, local-path-provisioner or versitygw. `version` is only for the three of etcd: a
-    minor version (`3.6`, the default) or a release (`3.6.16`). $KUBERNETES selects the version of Kubernetes.
+    etcdutl, actionlint, coredns, helm, local-path-provisioner, prometheus, promtool or versitygw. `version` is only for
+    the three of etcd: a minor version (`3.6`, the default) or a release (`3.6.16`). $KUBERNETES selects the version of
+    Kubernetes.
 
     Raises ValueError for an unknown program or version, and LocalClusterError if a download or build fails.
     """

@@ -3,13 +3,14 @@
 Each folder in modules/ is a Go module. Its go.sum pins all source code.
 """
 
+import json
 import os
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
 from e2e.cluster import bases, cache, engine, progress, versions
-from e2e.cluster.commands import run_logged
+from e2e.cluster.commands import output, run_logged
 from e2e.cluster.prerequisites import require
 
 MODULES = Path(__file__).parent / "modules"
@@ -69,6 +70,12 @@ class GoModule:
 
         return cache.get_or_build("programs", f"{self.folder}-{self.version}-{self._digest()}", copy_or_compile)
 
+    def source(self, module: str) -> Path:
+        """Return the folder with the files of `module`, on which this one depends. Download it if necessary."""
+        require("go")
+        found = output(["go", "-C", str(MODULES / self.folder), "mod", "download", "-json", module], timeout=300)
+        return Path(json.loads(found)["Dir"])
+
     def _digest(self) -> str:
         recipe = repr((self.programs, ENVIRONMENT, self.flags))
         return cache.digest(recipe, files=(MODULES / self.folder).iterdir())
@@ -120,4 +127,19 @@ VERSITYGW = GoModule(
     version=versions.VERSITYGW,
     programs={"versitygw": "github.com/versity/versitygw/cmd/versitygw"},
     usual_seconds=220,
+)
+PROMETHEUS_OPERATOR_MODULE = "github.com/prometheus-operator/prometheus-operator"
+PROMETHEUS_OPERATOR = GoModule(
+    name="prometheus-operator",
+    folder="prometheus-operator",
+    version=versions.PROMETHEUS_OPERATOR,
+    programs={name: f"{PROMETHEUS_OPERATOR_MODULE}/cmd/{name}" for name in ("operator", "prometheus-config-reloader")},
+    usual_seconds=120,
+)
+ALERTMANAGER = GoModule(
+    name="Alertmanager",
+    folder="alertmanager",
+    version=versions.ALERTMANAGER,
+    programs={"alertmanager": "github.com/prometheus/alertmanager/cmd/alertmanager"},
+    usual_seconds=60,
 )

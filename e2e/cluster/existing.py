@@ -88,6 +88,9 @@ class ExistingCluster:
         """Return the name of SeaweedFS's public image, which its nodes pull."""
         return images.seaweedfs().aliases[0]
 
+    def have_monitoring(self) -> None:
+        """Do nothing: its nodes pull the images."""
+
     def exec_on_node(self, node: str, command: Sequence[str]) -> str:
         """Raise ExistingClusterError."""
         _not_ours(f"run {command[0]} on {node}")

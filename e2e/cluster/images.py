@@ -100,6 +100,25 @@ def seaweedfs() -> Image:
     return Image(names[0], ("/usr/bin/weed",), {"/usr/bin/weed": program}, aliases=names[1:])
 
 
+def for_monitoring() -> tuple[Image, ...]:
+    """Return the images of Prometheus, Alertmanager, the Prometheus Operator and its config reloader."""
+    operator, version = builds.PROMETHEUS_OPERATOR.build(), versions.PROMETHEUS_OPERATOR
+    return (
+        _stand_in(f"prometheus/prometheus:v{versions.PROMETHEUS}", prebuilt.PROMETHEUS.install() / "prometheus"),
+        _stand_in(f"prometheus/alertmanager:v{versions.ALERTMANAGER}", builds.ALERTMANAGER.build() / "alertmanager"),
+        _stand_in(f"prometheus-operator/prometheus-operator:v{version}", operator / "operator"),
+        _stand_in(
+            f"prometheus-operator/prometheus-config-reloader:v{version}", operator / "prometheus-config-reloader"
+        ),
+    )
+
+
+def _stand_in(name: str, program: Path) -> Image:
+    """Return an image with only `program`, which also has the name of the public image `name` on quay.io."""
+    path = f"/bin/{program.name}"
+    return Image(f"localhost/{name}", (path,), {path: program}, aliases=(f"quay.io/{name}",))
+
+
 def for_addons() -> tuple[Image, ...]:
     """Return the images that all nodes get at their first start."""
     return (pause(), busybox(), coredns())

@@ -162,6 +162,10 @@ class LocalCluster:
         loading.import_missing(self.settings, [image])
         return image.aliases[0]
 
+    def have_monitoring(self) -> None:
+        """Load the images of Prometheus, Alertmanager and the Prometheus Operator into all nodes."""
+        loading.import_missing(self.settings, images.for_monitoring())
+
     def exec_on_node(self, node: str, command: Sequence[str]) -> str:
         """Run `command` on a node and return its output. Raises LocalClusterError with the output if it fails."""
         return nodes.run(self._node(node), command)

@@ -34,6 +34,8 @@ SHA256 = {
         "ff4ff75dcfa1b8642d89129c31eca5b10898364553d1e4a8815766a5e8a636f8",
     "linux-64/kubernetes-server-1.34.3-h6950dcc_0.conda":
         "631a0431adb3dde7c9599b4dc0f8b8b2c53d2c7bb3b1dc558f66adef0024c907",
+    "linux-64/prometheus-2.34.0-ha8f183a_0.tar.bz2":
+        "8fa3d0b91d722c2e98ce9f74f497f9e5a7134f60cd9454766a84bd887b948954",
 }  # fmt: skip
 
 
@@ -84,6 +86,7 @@ KUBERNETES_PACKAGES = {
 ACTIONLINT = Prebuilt("actionlint", versions.ACTIONLINT, {"actionlint": ("actionlint",)})
 COREDNS = Prebuilt("CoreDNS", versions.COREDNS, {"coredns": ("coredns",)})
 HELM = Prebuilt("Helm", versions.HELM, {"kubernetes-helm": ("helm",)})
+PROMETHEUS = Prebuilt("Prometheus", versions.PROMETHEUS, {"prometheus": ("prometheus",)})
 
 
 def kubernetes() -> Prebuilt:
