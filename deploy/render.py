@@ -1,4 +1,4 @@
-"""Generates derived files: the chart's copy of the CRDs, install.yaml, and pages of the documentation.
+"""Generates derived files: the charts' copies of CRDs, rules and dashboards, install.yaml, and pages of the docs.
 
 Run `python -m deploy.render` after changes to crds/, the chart, or the data that the pages show. Tests compare the
 results.
@@ -14,6 +14,8 @@ from e2e.cluster import binaries
 
 ROOT = Path(__file__).parents[1]
 CHART = ROOT / "deploy" / "chart"
+STACK = ROOT / "deploy" / "monitoring"
+OBSERVABILITY = ROOT / "deploy" / "observability"
 INSTALL = ROOT / "deploy" / "install.yaml"
 NAMESPACE = "etcd-operator-system"
 OLDEST_KUBERNETES = "1.30.0"
@@ -36,6 +38,16 @@ def definitions() -> dict[Path, Path]:
     return {source: CHART / "files" / source.name for source in sorted((ROOT / "crds").glob("*.yaml"))}
 
 
+def shared() -> dict[Path, str]:
+    """Return the path and content of each file that both charts get from deploy/observability."""
+    from deploy.observability import dashboards, panels
+
+    files = {f"generated/{name}": (OBSERVABILITY / name).read_text() for name in ("members.yaml", "rules.yaml")}
+    files |= {f"generated/{board.uid}.json": dashboards.rendered(board) for board in panels.BOARDS}
+    files["templates/_shared.tpl"] = (OBSERVABILITY / "_shared.tpl").read_text()
+    return {chart / name: text for chart in (CHART, STACK) for name, text in files.items()}
+
+
 def rendered(helm: Path) -> str:
     """Return install.yaml, rendered by `helm` with the chart's default values."""
     command = [str(helm), "template", "etcd-operator", str(CHART)]
@@ -48,6 +60,9 @@ def write() -> None:
     """Write all derived files."""
     for source, copy in definitions().items():
         copy.write_bytes(source.read_bytes())
+    for path, text in shared().items():
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(text)
     INSTALL.write_text(rendered(binaries.ensure("helm")))
     versions_page.PAGE.write_text(versions_page.rendered())
     status_page.PAGE.write_text(status_page.rendered())

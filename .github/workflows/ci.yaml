@@ -67,7 +67,7 @@ jobs:
           make .venv/.ready
           helm=$(.venv/bin/python -c 'from e2e.cluster import binaries; print(binaries.ensure("helm"))')
           echo "HELM=$helm" >> "$GITHUB_ENV"
-          "$helm" package deploy/chart --destination dist
+          "$helm" package deploy/chart deploy/monitoring --destination dist
       - uses: docker/setup-qemu-action@v3.6.0
         with:
           platforms: arm64
@@ -84,6 +84,7 @@ jobs:
       - name: Publish the chart
         run: |
           "$HELM" push "dist/etcd-operator-${GITHUB_REF_NAME#v}.tgz" "$CHARTS"
+          "$HELM" push "dist/etcd-monitoring-${GITHUB_REF_NAME#v}.tgz" "$CHARTS"
       - name: Publish install.yaml
         env:
           GH_TOKEN: ${{ github.token }}

@@ -65,3 +65,25 @@ podAnnotations: {}
 
 # The name of all objects of the chart. Defaults to the release's name.
 fullnameOverride: ""
+
+# For a Prometheus Operator and a Grafana that you run already. docs/guides/monitoring.md explains it.
+monitoring:
+  # Whether the chart creates PodMonitors, a PrometheusRule and a ConfigMap with dashboards.
+  enabled: false
+  # The labels by which your Prometheus selects PodMonitors and rules. kube-prometheus-stack wants its release's name.
+  labels:
+    release: kube-prometheus-stack
+  # The labels by which Grafana finds dashboards.
+  dashboardLabels:
+    grafana_dashboard: "1"
+  # Metrics of etcd to keep in addition to the keep-list, such as etcd_snap_.*
+  keepMetrics: []
+  alerts:
+    # The names of alerts to leave out.
+    disabled: []
+    # How long a problem must last before its alert fires, such as {EtcdMemberDown: 10m}.
+    for: {}
+    # More labels for all alerts.
+    labels: {}
+    # Where on-call can read docs/runbooks/Alerts.md. Each alert links to its section.
+    runbookUrl: docs/runbooks/Alerts.md

@@ -1,0 +1,55 @@
+{{- /* After `helm upgrade --reuse-values`, the values of an earlier release have no `monitoring`. */}}
+{{- if (.Values.monitoring).enabled }}
+{{- $name := include "etcd-operator.name" . }}
+{{- $labels := merge (include "etcd-operator.labels" . | fromYaml) .Values.monitoring.labels }}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- toYaml $labels | nindent 4 }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "etcd-operator.selector" . | nindent 6 }}
+  {{- include "observability.operator" (dict) | nindent 2 }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ $name }}-members
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- toYaml $labels | nindent 4 }}
+spec:
+  namespaceSelector:
+    {{- with .Values.watch.namespaces }}
+    matchNames: {{ toJson . }}
+    {{- else }}
+    any: true
+    {{- end }}
+  {{- include "observability.members" (dict "files" .Files "keep" .Values.monitoring.keepMetrics) | nindent 2 }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- toYaml $labels | nindent 4 }}
+spec:
+  groups:
+    {{- $alerts := dict "files" .Files "alerts" .Values.monitoring.alerts "path" "monitoring.alerts" "skip" (list "stack") }}
+    {{- include "observability.groups" $alerts | nindent 4 }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-dashboards
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- toYaml (merge (include "etcd-operator.labels" . | fromYaml) .Values.monitoring.dashboardLabels) | nindent 4 }}
+data:
+  {{- (.Files.Glob "generated/*.json").AsConfig | nindent 2 }}
+{{- end }}

@@ -1,0 +1,1 @@
+"""The rules, scrape settings and dashboards that both charts get."""

@@ -1,0 +1,231 @@
+# The recording rules and alerts of both charts. Edit this in deploy/observability, and run `python -m deploy.render`.
+#
+# The jobs EtcdCluster (members) and EtcdOperator are set in members.yaml and _shared.tpl. Each alert has a section in
+# docs/runbooks/Alerts.md, and the charts add its address. Alerts aggregate the operator's Pod away, so that they keep
+# their identity when another replica takes over.
+groups:
+  # Federation and remote write send these. Each has one series for a cluster.
+  - name: etcd-aggregates
+    rules:
+      - record: etcd_cluster:phase:max
+        expr: max by (namespace, cluster, phase) (etcd_operator_cluster_phase) == 1
+      # The leader's member list, without learners. etcd 3.5 doesn't export it: the operator's list or the Pods count.
+      - record: etcd_cluster:voters:count
+        expr: |
+          (
+            max by (namespace, cluster) (
+              sum by (namespace, cluster, pod) (etcd_network_known_peers{job="EtcdCluster"})
+              and on (namespace, cluster, pod) etcd_server_is_leader{job="EtcdCluster"} == 1
+            )
+            or max by (namespace, cluster) (sum without (phase) (etcd_operator_cluster_members))
+            or count by (namespace, cluster) (up{job="EtcdCluster"})
+          )
+          - sum by (namespace, cluster) (etcd_server_is_learner{job="EtcdCluster"})
+      - record: etcd_cluster:voters_with_leader:count
+        expr: |
+          sum by (namespace, cluster) (
+            etcd_server_has_leader{job="EtcdCluster"} * (1 - etcd_server_is_learner{job="EtcdCluster"})
+          )
+      # From the operator, or else from etcd.
+      - record: etcd_cluster:failure_tolerance:min
+        expr: |
+          min by (namespace, cluster) (etcd_operator_cluster_failure_tolerance)
+          or etcd_cluster:voters_with_leader:count - floor(etcd_cluster:voters:count / 2) - 1
+      - record: etcd_cluster:database_size_bytes:max
+        expr: max by (namespace, cluster) (etcd_mvcc_db_total_size_in_bytes{job="EtcdCluster"})
+      - record: etcd_cluster:quota_used:ratio
+        expr: |
+          max by (namespace, cluster) (
+            etcd_mvcc_db_total_size_in_bytes{job="EtcdCluster"} / etcd_server_quota_backend_bytes{job="EtcdCluster"}
+          )
+      - record: etcd_cluster:proposals:rate5m
+        expr: max by (namespace, cluster) (rate(etcd_server_proposals_committed_total{job="EtcdCluster"}[5m]))
+      - record: etcd_cluster:fsync_seconds:p99
+        expr: |
+          max by (namespace, cluster) (
+            histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="EtcdCluster"}[5m]))
+          )
+      - record: etcd_cluster:blocked:max
+        expr: max by (namespace, cluster) (etcd_operator_cluster_blocked)
+      - record: etcd_cluster:backup_healthy:min
+        expr: min by (namespace, cluster) (etcd_operator_cluster_backup_healthy)
+
+  - name: etcd-clusters
+    rules:
+      # If Prometheus reaches no member but the operator sees a quorum, the fault is in the path to the metrics.
+      - alert: EtcdQuorumLost
+        expr: |
+          (
+            min by (namespace, cluster) (etcd_operator_cluster_failure_tolerance) < 0
+            or max by (namespace, cluster) (etcd_server_has_leader{job="EtcdCluster"}) == 0
+            or (
+              max by (namespace, cluster) (up{job="EtcdCluster"}) == 0
+              unless on (namespace, cluster) etcd_cluster:phase:max{phase=~"Running|Degraded"}
+            )
+          )
+          unless on (namespace, cluster) etcd_cluster:phase:max{phase=~"Creating|Restoring|Hibernated|Deleting"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no quorum and accepts no writes."
+      # A cluster of one member never has a failure tolerance.
+      - alert: EtcdNoFailureTolerance
+        expr: |
+          etcd_cluster:failure_tolerance:min == 0
+          and on (namespace, cluster) etcd_cluster:voters:count > 1
+          unless on (namespace, cluster) etcd_cluster:phase:max{phase=~"Creating|Restoring"}
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} loses its quorum if one more member fails."
+      # One alert for each member, so that the restarts of a rollout don't add up. A member whose Pod has no address
+      # isn't a target: the last term finds it.
+      - alert: EtcdMemberDown
+        expr: |
+          (
+            max by (namespace, cluster, pod) (up{job="EtcdCluster"}) == 0
+            or max by (namespace, cluster, pod) (etcd_server_has_leader{job="EtcdCluster"}) == 0
+            or etcd_cluster:voters:count > count by (namespace, cluster) (up{job="EtcdCluster"})
+          )
+          unless on (namespace, cluster) etcd_cluster:phase:max{phase=~"Creating|Restoring|Hibernated|Deleting"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A member of {{ $labels.namespace }}/{{ $labels.cluster }}
+            {{ with $labels.pod }}doesn't respond or has no leader: {{ . }}{{ else }}has no running Pod{{ end }}.
+      - alert: EtcdBlocked
+        expr: max by (namespace, cluster, reason) (etcd_operator_cluster_blocked_reason{reason!="Paused"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The operator is blocked for {{ $labels.namespace }}/{{ $labels.cluster }}: {{ $labels.reason }}."
+      # etcd's own counter includes planned moves, so it counts only if the operator was down for the whole time.
+      - alert: EtcdLeaderFlapping
+        expr: |
+          (
+            sum by (namespace, cluster) (increase(etcd_operator_cluster_unplanned_leader_changes_total[15m]))
+            or max by (namespace, cluster) (increase(etcd_server_leader_changes_seen_total{job="EtcdCluster"}[15m]))
+          ) > 3.5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} keeps electing new leaders."
+      - alert: EtcdSlowFsync
+        expr: |
+          histogram_quantile(0.99, sum by (namespace, cluster, pod, le) (
+            rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="EtcdCluster"}[5m])
+          )) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.namespace }}/{{ $labels.pod }} needs over 250 ms for 1% of its writes."
+      # Members probe each other only a few times a minute, which is too rare for a higher quantile than the median.
+      - alert: EtcdSlowPeers
+        expr: |
+          max by (namespace, cluster, pod) (
+            histogram_quantile(0.5, rate(etcd_network_peer_round_trip_time_seconds_bucket{job="EtcdCluster"}[5m]))
+          ) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A round trip from {{ $labels.namespace }}/{{ $labels.pod }} to a peer takes over 100 ms."
+      - alert: EtcdQuotaSoon
+        expr: |
+          etcd_cluster:quota_used:ratio > 0.8
+          or (etcd_cluster:quota_used:ratio > 0.5 and predict_linear(etcd_cluster:quota_used:ratio[1h], 4 * 3600) > 1)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The database of {{ $labels.namespace }}/{{ $labels.cluster }} is close to its quota."
+      # A claim has its member's name. Without the kubelet's metrics, the database and two log files are a lower bound.
+      - alert: EtcdVolumeFull
+        expr: |
+          max by (namespace, cluster) (
+            max by (namespace, pod) (label_replace(
+              1 - kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes,
+              "pod", "$1", "persistentvolumeclaim", "(.+)"
+            ))
+            * on (namespace, pod) group_left (cluster) group by (namespace, cluster, pod) (up{job="EtcdCluster"})
+          ) > 0.9
+          or (etcd_cluster:database_size_bytes:max + 2 * 64e6)
+            / min by (namespace, cluster) (etcd_operator_cluster_volume_size_bytes > 0) > 0.9
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "A volume of {{ $labels.namespace }}/{{ $labels.cluster }} is over 90% full."
+      - alert: EtcdAlarm
+        expr: max by (namespace, cluster, alarm) (etcd_operator_cluster_alarm) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has raised {{ $labels.alarm }} and rejects writes."
+      - alert: EtcdDataRolledBack
+        expr: max by (namespace, cluster) (etcd_operator_cluster_data_rolled_back) == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has older data than it had before."
+      - alert: EtcdCertificateExpiry
+        expr: |
+          min by (namespace, cluster, certificate) (etcd_operator_cluster_certificate_expiry_timestamp_seconds)
+          - time() < 30 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The certificate {{ $labels.certificate }} of {{ $labels.namespace }}/{{ $labels.cluster }} expires within
+            30 days.
+
+  - name: etcd-backups
+    rules:
+      - alert: EtcdBackupFailed
+        expr: |
+          max by (namespace, cluster, reason) (etcd_operator_cluster_backup_state{
+            reason=~"BackupFailed|BackupOverdue|BackupsUnreadable|InvalidSchedule|RestoreTestFailed"
+          }) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Backups of {{ $labels.namespace }}/{{ $labels.cluster }} fail: {{ $labels.reason }}."
+      - alert: EtcdBackupUntested
+        expr: max by (namespace, cluster) (etcd_operator_cluster_backup_state{reason="NotTested"}) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No recent backup of {{ $labels.namespace }}/{{ $labels.cluster }} has passed a restore test."
+      # The range bridges restarts of the operator, which would start the 25 hours again.
+      - alert: EtcdBackupNeverTaken
+        expr: |
+          max by (namespace, cluster) (
+            max_over_time(etcd_operator_cluster_backup_state{reason=~"NoBackup|NotConfigured"}[5m])
+          ) == 1
+        for: 25h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no backup."
+
+  - name: etcd-operator
+    rules:
+      - alert: EtcdOperatorDown
+        expr: absent(etcd_operator_leader == 1)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: No etcd operator is active, so clusters get no repairs and no backups.
+      - alert: EtcdObservationStale
+        expr: time() - max by (namespace, cluster) (etcd_operator_cluster_observed_timestamp_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The operator's view of {{ $labels.namespace }}/{{ $labels.cluster }} is out of date."
+
+  # Only deploy/monitoring has this group: a shared Prometheus has targets that aren't ours.
+  - name: stack
+    rules:
+      - alert: MonitoringTargetDown
+        expr: max by (namespace, job, instance) (up{job!~"EtcdCluster|EtcdOperator"}) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus can't scrape {{ $labels.instance }} of the job {{ $labels.job }}."
