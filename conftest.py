@@ -25,6 +25,8 @@ SLOW_FILES = (
     "e2e/scenarios/test_backups.py",
     "e2e/scenarios/test_upgrade.py",
     "e2e/scenarios/test_journey.py",
+    "e2e/scenarios/test_monitoring_soak.py",
+    "e2e/scenarios/test_monitoring.py",
     "e2e/scenarios/test_operator_failures.py",
     "e2e/scenarios/test_power_cut.py",
     "e2e/scenarios/test_apiserver_down.py",

@@ -1,0 +1,79 @@
+"""promtool evaluates the rules that the chart renders: each alert fires for its faults, and for nothing else."""
+
+import subprocess
+
+import pytest
+import yaml
+
+from e2e.cluster import binaries
+from e2e.support.stack import alert_names
+from tests.integration.monitoring.alert_cases import CASES, MEMBERS, OPERATOR, Case
+
+QUIET_MINUTES = {"EtcdBackupNeverTaken": 26 * 60, "EtcdBackupUntested": 70}
+"""For how long an alert must stay quiet, if that is longer than an hour."""
+
+
+@pytest.fixture(scope="module")
+def groups(stack):
+    return stack()["PrometheusRule/team-etcd"]["spec"]["groups"]
+
+
+def promtool(folder, groups, case, expected):
+    """Check that each query of `expected` has one series of these labels after these minutes, or none with None."""
+    given = MEMBERS | (OPERATOR if case.operator else {}) | case.series
+    last = max(minutes for _, minutes, _ in expected)
+    test = {
+        "interval": "1m",
+        "input_series": [
+            {"series": name, "values": values if isinstance(values, str) else f"{values:.0f}x{last}"}
+            for name, values in given.items()
+            if values is not None
+        ],
+        "promql_expr_test": [
+            {"expr": query, "eval_time": f"{minutes}m", "exp_samples": [] if labels is None else [_sample(labels)]}
+            for query, minutes, labels in expected
+        ],
+    }
+    order = [group["name"] for group in groups]
+    (folder / "rules.yaml").write_text(yaml.dump({"groups": groups}, Dumper=yaml.CSafeDumper))
+    tests = {"rule_files": ["rules.yaml"], "evaluation_interval": "1m", "group_eval_order": order, "tests": [test]}
+    (folder / "test.yaml").write_text(yaml.dump(tests, Dumper=yaml.CSafeDumper))
+    command = [binaries.ensure("promtool"), "test", "rules", "test.yaml"]
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def _sample(labels):
+    return {"labels": "{" + ",".join(f'{key}="{value}"' for key, value in labels.items()) + "}", "value": 1}
+
+
+def _only(alert, groups):
+    """Return the alert and the recording rules that it may use. The others would only cost time."""
+    (rule,) = (rule for group in groups for rule in group["rules"] if rule.get("alert") == alert)
+    return [*(groups[:1] if "etcd_cluster:" in rule["expr"] else ()), {"name": "alert", "rules": [rule]}]
+
+
+def _name(case):
+    return (
+        f"{case.alert} {'fires' if case.after else 'is quiet'}: {case.situation}{', no operator' * (not case.operator)}"
+    )
+
+
+@pytest.mark.parametrize("case", CASES, ids=_name)
+def test_alert(case, groups, tmp_path):
+    firing = f'ALERTS{{alertname="{case.alert}", alertstate="firing"}}'
+    quiet = QUIET_MINUTES.get(case.alert, 60) if case.after is None else case.after - 1
+    expected = [(f"count_over_time({firing}[2d])", quiet, None)]
+    if case.after is not None:
+        expected.append((f"sum without (alertname, alertstate, severity) ({firing})", case.after, case.labels))
+    promtool(tmp_path, _only(case.alert, groups), case, expected)
+
+
+def test_no_alert_is_even_pending_for_a_healthy_cluster(groups, tmp_path):
+    recorded = ("etcd_cluster:failure_tolerance:min + 0", 60, {"namespace": "shop", "cluster": "orders"})
+    promtool(tmp_path, groups, Case("", "", {}), [("count_over_time(ALERTS[2d])", 60, None), recorded])
+
+
+@pytest.mark.parametrize("fires", [True, False])
+def test_each_alert_is_tested_both_ways(fires):
+    assert {case.alert for case in CASES if (case.after is not None) == fires} == set(alert_names())

@@ -1,0 +1,210 @@
+"""What the two charts render for monitoring, and which values they reject."""
+
+import json
+import re
+
+import pytest
+import yaml
+
+from deploy.render import ROOT, STACK
+from e2e.support.stack import alert_names
+from tests.integration.deploy.helm import FailedError, one
+
+API = {"name": "api", "port": 9100, "selector": {"app": "api"}}
+MACHINES = {"name": "machines", "port": 9101, "ec2": {"region": "eu-west-1", "tags": {"team": "shop"}}}
+PAGER = {"name": "pager", "webhook_configs": [{"url": "http://pager.shop.svc"}]}
+CHAT = {**PAGER, "name": "chat"}
+
+
+def alerts(rule):
+    return {each["alert"]: each for group in rule["spec"]["groups"] for each in group["rules"] if "alert" in each}
+
+
+def route(objects):
+    return yaml.safe_load(objects["Secret/team-alertmanager"]["stringData"]["alertmanager.yaml"])["route"]
+
+
+def test_the_stack_passes_helm_lint(helm):
+    assert "0 chart(s) failed" in helm.helm("lint", "--strict", str(STACK))
+
+
+def test_the_operators_chart_has_no_monitoring_by_default(helm):
+    assert not {"PodMonitor", "PrometheusRule", "ConfigMap"} & {each["kind"] for each in helm.template()}
+
+
+def test_the_operators_chart_has_the_alerts_and_dashboards_of_the_stack(helm, stack):
+    objects = helm.template("--set", "monitoring.enabled=true,monitoring.labels.release=mine")
+    team = stack(grafana={"enabled": True})
+    shared = alerts(team["PrometheusRule/team-etcd"])
+    del shared["MonitoringTargetDown"]
+    assert alerts(one(objects, "PrometheusRule")) == shared
+    assert one(objects, "ConfigMap")["data"] == team["ConfigMap/team-dashboards"]["data"]
+    assert len([json.loads(text)["panels"] for text in one(objects, "ConfigMap")["data"].values()]) == 4
+    assert one(objects, "ConfigMap")["metadata"]["labels"]["grafana_dashboard"] == "1"
+    selected = [each["kind"] for each in objects if each["metadata"].get("labels", {}).get("release") == "mine"]
+    assert sorted(selected) == ["PodMonitor", "PodMonitor", "PrometheusRule"]
+
+
+def test_the_operators_chart_scrapes_the_namespaces_that_the_operator_watches(helm):
+    objects = helm.template("--set", "monitoring.enabled=true,watch.namespaces={shop,bank}")
+    (members,) = (each for each in objects if each["metadata"]["name"] == "etcd-operator-members")
+    assert members["spec"]["namespaceSelector"] == {"matchNames": ["shop", "bank"]}
+
+
+def test_a_stack_needs_no_cluster_wide_permission_and_takes_only_its_own_rules_and_targets(stack):
+    objects = stack(namespaces=["shop", "bank"])
+    assert {key.partition("Role/")[0] for key in objects if "Role/" in key} == {"", "bank/", "etcd-operator-system/"}
+    assert not [key for key in objects if key.startswith("Cluster")]
+    spec = objects["Prometheus/team"]["spec"]
+    assert not [name for name in spec if name.endswith("NamespaceSelector")]
+    for key, each in objects.items():
+        if key.startswith(("PodMonitor", "PrometheusRule")):
+            assert {"matchLabels": each["metadata"]["labels"]} == spec["ruleSelector"] == spec["podMonitorSelector"]
+
+
+def test_a_pattern_covers_later_namespaces(stack):
+    objects = stack(namespaces=["shop-*", "bank"])
+    members = objects["PodMonitor/team-members"]["spec"]
+    kept = re.compile(members["podMetricsEndpoints"][0]["relabelings"][0]["regex"])
+    assert members["namespaceSelector"] == {"any": True}
+    assert list(filter(kept.fullmatch, ["shop-eu", "bank", "shop", "banking"])) == ["shop-eu", "bank"]
+    assert objects["ClusterRole/etcd-monitoring:shop:team"]["rules"][0]["resources"] == ["pods"]
+
+
+@pytest.mark.parametrize(
+    ("values", "memory", "volume", "kept"),
+    [
+        ({}, "396Mi", "5Gi", "4096MiB"),
+        ({"clusters": 200}, "2177Mi", "66Gi", "54067MiB"),
+        ({"clusters": 200, "retentionDays": 30}, "2177Mi", "128Gi", "104857MiB"),
+        ({"clusters": 200, "prometheus": {"shards": 2}}, "1396Mi", "40Gi", "32768MiB"),
+        ({"exporterSeries": 1_000_000}, "16021Mi", "542Gi", "444006MiB"),
+        ({"prometheus": {"memory": "2Gi", "volumeSize": "10Gi"}}, "2Gi", "10Gi", "8192MiB"),
+    ],
+)
+def test_memory_and_volume_follow_from_the_number_of_clusters(stack, values, memory, volume, kept):
+    spec = stack(**values)["Prometheus/team"]["spec"]
+    claim = spec["storage"]["volumeClaimTemplate"]["spec"]["resources"]["requests"]["storage"]
+    assert (spec["resources"]["requests"]["memory"], claim, spec["retentionSize"]) == (memory, volume, kept)
+    assert spec["retention"] == f"{values.get('retentionDays', 15)}d"
+
+
+def test_an_exporter_gets_a_job_and_both_rules_of_a_network_policy(stack):
+    exporters = [{**API, "namespace": "bank"}, {**API, "name": "web", "port": "http"}, MACHINES]
+    objects = stack(exporters=exporters, networkPolicy={"egress": True, "ingress": True})
+    assert objects["PodMonitor/team-exporter-api"]["spec"]["namespaceSelector"] == {"matchNames": ["bank"]}
+    assert objects["PodMonitor/team-exporter-web"]["spec"]["podMetricsEndpoints"][0]["port"] == "http"
+    assert "bank/Role/etcd-monitoring:shop:team" in objects
+    api, web, machines = objects["NetworkPolicy/team-prometheus"]["spec"]["egress"][-3:]
+    assert (api["ports"], web["ports"], machines) == ([{"port": 9100}], [{"port": "http"}], {"ports": [{"port": 9101}]})
+    assert api["to"][0]["namespaceSelector"] == {"matchLabels": {"kubernetes.io/metadata.name": "bank"}}
+    ingress = objects["bank/NetworkPolicy/shop.team-exporter-api"]["spec"]
+    assert ingress["podSelector"] == api["to"][0]["podSelector"] == {"matchLabels": API["selector"]}
+    assert ingress["ingress"][0]["ports"] == api["ports"]
+    assert len([key for key in objects if "NetworkPolicy" in key]) == 3, "no policy may select members"
+
+
+def test_no_network_policy_isolates_a_pod_unasked(stack):
+    assert not [key for key in stack(exporters=[API]) if "NetworkPolicy" in key]
+
+
+def test_each_receiver_gets_all_alerts_unless_there_are_routes(stack):
+    assert route(stack(receivers=[PAGER, CHAT]))["routes"] == [
+        {"receiver": "pager", "continue": True},
+        {"receiver": "chat", "continue": True},
+    ]
+    routes = [{"receiver": "pager", "matchers": ["severity=critical"]}]
+    found = route(stack(receivers=[CHAT, PAGER], routes=routes))
+    assert (found["receiver"], found["routes"]) == ("chat", routes)
+
+
+def test_alerts_can_be_disabled_delayed_and_labelled(stack):
+    values = {
+        "disabled": ["EtcdBackupNeverTaken"],
+        "for": {"EtcdMemberDown": "1h30m"},
+        "labels": {"team": "shop"},
+        "runbookUrl": "https://wiki.example.com/etcd",
+    }
+    found = alerts(stack(alerts=values)["PrometheusRule/team-etcd"])
+    assert set(alert_names()) - found.keys() == {"EtcdBackupNeverTaken"}
+    assert (found["EtcdMemberDown"]["for"], found["EtcdQuorumLost"]["for"]) == ("1h30m", "1m")
+    assert found["EtcdQuorumLost"]["labels"] == {"severity": "critical", "team": "shop"}
+    assert found["EtcdQuorumLost"]["annotations"]["runbook_url"] == "https://wiki.example.com/etcd#etcdquorumlost"
+
+
+def test_grafana_has_a_data_source_for_each_shard(stack):
+    objects = stack(grafana={"enabled": True}, prometheus={"shards": 2})
+    sources = yaml.safe_load(objects["ConfigMap/team-grafana"]["data"]["datasources.yaml"])["datasources"]
+    services = [objects[f"Service/{source['url'].removeprefix('http://').removesuffix(':9090')}"] for source in sources]
+    assert [service["spec"]["selector"]["operator.prometheus.io/shard"] for service in services] == ["0", "1"]
+
+
+def test_the_settings_of_pods_reach_all_programs(stack):
+    settings = {
+        "nodeSelector": {"a": "b"},
+        "tolerations": [{"operator": "Exists"}],
+        "imagePullSecrets": [{"name": "a"}],
+    }
+    prometheus = {"storageClassName": "fast", "serviceAccountAnnotations": {"role": "a"}}
+    objects = stack(
+        **settings, grafana={"enabled": True}, prometheus=prometheus, alertmanager={"secrets": ["pager"]},
+        awsCredentialsSecret="aws", externalLabels={"team": "shop"},
+    )  # fmt: skip
+    server, alertmanager = objects["Prometheus/team"]["spec"], objects["Alertmanager/team"]["spec"]
+    for spec in (server, alertmanager, objects["Deployment/team-grafana"]["spec"]["template"]["spec"]):
+        assert settings.items() <= spec.items()
+    assert server["storage"]["volumeClaimTemplate"]["spec"]["storageClassName"] == "fast"
+    assert server["containers"][0]["envFrom"] == [{"secretRef": {"name": "aws"}}]
+    assert (server["externalLabels"], alertmanager["secrets"]) == ({"team": "shop"}, ["pager"])
+    assert objects["ServiceAccount/team-prometheus"]["metadata"]["annotations"] == {"role": "a"}
+
+
+@pytest.mark.parametrize(
+    ("values", "sentence"),
+    [
+        ({"cluster": 3}, "additional properties 'cluster' not allowed"),
+        ({"retentionDays": "15d"}, "'/retentionDays': got string, want integer"),
+        ({"clusters": 0}, "'/clusters': minimum: got 0, want 1"),
+        ({"namespaces": ["shop,bank"]}, "Write one namespace for each entry"),
+        ({"operatorNamespace": ""}, "Write the namespace in which the etcd operator runs"),
+        ({"prometheus": {"memory": "2GB"}}, "Write a size in Mi or Gi"),
+        ({"prometheus": {"volumeSize": 20}}, "Write a whole number of Gi"),
+        ({"prometheus": {"image": "prom/prometheus:v3.5.0"}}, "the tag in prometheus.version"),
+        ({"prometheus": {"version": "latest"}}, "Write the tag of a release"),
+        ({"exporters": [API, API]}, "Give the exporter another name"),
+        ({"exporters": [{**API, "name": "My API"}]}, "Write lower-case letters"),
+        ({"exporters": [{**API, "selector": {}}]}, "needs either a selector or ec2"),
+        ({"exporters": [{**API, **MACHINES}]}, "needs either a selector or ec2"),
+        ({"exporters": [{**API, "port": 70000}]}, "Write a number from 1 to 65535"),
+        ({"exporters": [{**API, "port": ":9100"}]}, "Write a number from 1 to 65535"),
+        ({"exporters": [{**API, "path": "metrics"}]}, "Write one that starts with /"),
+        ({"exporters": [{**API, "namespace": "shop-*"}]}, "Write the name of one namespace"),
+        ({"exporters": [{**MACHINES, "port": "http"}]}, "Write its port as a number"),
+        ({"exporters": [{**MACHINES, "ec2": {"region": "eu-west-1a", "tags": {"a": "b"}}}]}, "such as eu-west-1"),
+        ({"exporters": [{**MACHINES, "ec2": {"region": "eu-west-1", "tags": {}}}]}, "Write their tags"),
+        ({"keepMetrics": ["etcd_(snap"]}, "Write the name of a metric"),
+        ({"alerts": {"disabled": ["MemberDown"]}}, "Write one of EtcdQuorumLost, "),
+        ({"alerts": {"for": {"EtcdMemberDown": 10}}}, "Write a duration such as 90s"),
+        ({"alerts": {"labels": {"my-team": "a"}}}, "Write a name of letters, digits and _"),
+        ({"externalLabels": {"my-team": "a"}}, "Write a name of letters, digits and _"),
+        ({"ruleGroups": [{"name": "a", "rules": []}] * 2}, "Rename one"),
+        ({"receivers": [PAGER, PAGER]}, "Rename one"),
+        ({"receivers": [{"name": "a", "webhookConfigs": []}]}, "such as webhook_configs"),
+        ({"receivers": [PAGER], "routes": [{"receiver": "chat"}]}, "Add a receiver with this name"),
+        ({"remoteWrite": [{"url": "global:9090"}]}, "Write one that starts with https://"),
+        ({"networkPolicy": {"extraEgress": [{"ports": []}]}}, "Set networkPolicy.egress to true"),
+    ],
+)
+def test_a_bad_value_is_rejected_with_what_to_write(stack, values, sentence):
+    with pytest.raises(FailedError, match=re.escape(sentence)):
+        stack(**values)
+
+
+def test_a_kubernetes_without_the_prometheus_operator_is_rejected(helm):
+    with pytest.raises(FailedError, match="has no Prometheus Operator"):
+        helm.helm("template", "team", str(STACK), "--kube-version=1.31.0", "--api-versions=apps/v1/Deployment")
+
+
+def test_the_values_in_the_guide_are_accepted(stack):
+    example = (ROOT / "docs" / "guides" / "monitoring.md").read_text().split("```yaml\n")[1].partition("```")[0]
+    assert {"PodMonitor/team-exporter-api", "Secret/team-ec2"} <= stack(**yaml.safe_load(example)).keys()
