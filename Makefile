@@ -15,6 +15,7 @@ unexport PYTHONDONTWRITEBYTECODE
 TOOLS := $(addprefix tests/unit/,bench chaos demo mutants)
 QUICK_INTEGRATION := $(addprefix tests/integration/,api backup/test_command.py backup/test_lost_majority.py \
 	deploy/test_what_the_chart_renders.py \
+	monitoring/test_alerts.py monitoring/test_charts.py \
 	etcd/test_calls.py etcd/test_membership_contract.py kube/test_calls.py kube/test_status.py releases \
 	test_start_guard.py test_workflow.py)
 QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manifest.py)
@@ -24,8 +25,8 @@ QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manif
 .PHONY: demo cluster test test-all lint unit quick-simulation quick-integration quick-scenarios tools simulation mutants \
 	integration e2e scenarios serial-scenarios soak chaos bench image clean help
 
-demo: $(READY) ## Shows the operator at work, on a new local Kubernetes or on the one that KUBECONFIG names
-	$(BIN)/python -m e2e.demo
+demo: $(READY) ## Shows the operator at work, on a new local Kubernetes or on the one that KUBECONFIG names; MONITORING=1 for alerts
+	$(BIN)/python -m e2e.demo $(if $(filter-out 0,$(MONITORING)),--monitoring)
 
 cluster: $(READY) ## Starts a local Kubernetes with three nodes, and prints the path of its kubeconfig
 	$(BIN)/python -m e2e.cluster up

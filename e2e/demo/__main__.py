@@ -14,12 +14,16 @@ from e2e.cluster import Cluster, LocalClusterError, current
 from e2e.cluster.local import LocalCluster
 from e2e.cluster.operator_image import REF
 from e2e.demo import application, backup, disaster
+from e2e.demo import monitoring as alerts
 from e2e.demo.cluster import ORDERS, DemoError, Orders, version
 from e2e.demo.view import view
 from e2e.support.clusters import EtcdCluster
 from e2e.support.kube import Json, Kube, KubeError
 from e2e.support.operator import Operator
+from e2e.support.prometheus import install_operator
+from e2e.support.receiver import Receiver
 from e2e.support.restores import EtcdRestore
+from e2e.support.stack import RELEASE
 
 app = typer.Typer(add_completion=False)
 
@@ -32,10 +36,13 @@ def demo(
         typer.Option(envvar="OPERATOR_IMAGE", help="The operator's image, for an existing cluster."),
     ] = None,
     namespace: Annotated[str, typer.Option(help="The namespace for the etcd cluster.")] = "default",
+    monitoring: Annotated[bool, typer.Option(help="Show monitoring and an alert instead of a restore.")] = False,
 ) -> None:
     """Start everything, show and use the cluster, and print what to try next. It can be repeated locally."""
     console = Console(highlight=False)
     cluster = current()
+    if monitoring and not isinstance(cluster, LocalCluster):
+        raise DemoError("the demo of monitoring cordons a node: unset KUBECONFIG to use a local cluster")
     _choose_image(cluster, image)
     cluster.start(etcd=[version()])
     kube = Kube(cluster.kubeconfig)
@@ -52,7 +59,10 @@ def demo(
     seconds = _create(console, orders)
     _use(console, orders, orders.status())
     _back_up(console, cluster, orders)
-    _restore(console, orders)
+    if monitoring:
+        _monitor(console, cluster, orders)
+    else:
+        _restore(console, orders)
     _print_next_steps(console, cluster, orders, orders.status())
     if seconds is not None:
         console.print(
@@ -128,6 +138,33 @@ def _restore(console: Console, orders: Orders) -> None:
     _command(console, "kubectl get etcdrestores", printed.strip())
     console.print(f"The application reads its last write, with the same Secret {secret}:\n")
     _run(console, orders, application.reader(secret=secret, image=_image()))
+
+
+def _monitor(console: Console, cluster: Cluster, orders: Orders) -> None:
+    etcd, receiver = EtcdCluster(orders.kube, orders.namespace, orders.name), Receiver(orders.kube, orders.namespace)
+    console.rule("Monitoring with one command")
+    install_operator(cluster, orders.kube)
+    receiver.start(Operator(cluster, orders.kube).image())
+    console.print("The values name a receiver, and shorten the five minutes for which EtcdMemberDown waits:\n")
+    console.print(Syntax(yaml.safe_dump(alerts.values(receiver)), "yaml", background_color="default"))
+    stack, seconds = alerts.install(etcd, receiver)
+    _command(
+        console,
+        "helm install monitoring deploy/monitoring --values values.yaml",
+        f"Prometheus scrapes all three members after {seconds:.0f} s.",
+    )
+    console.rule("A member is killed")
+    console.print("The operator would start it again in seconds, so its node is cordoned first.\n")
+    with alerts.member_killed(etcd) as commands:
+        for command, printed in commands.items():
+            _command(console, command, printed)
+        console.print(f"{alerts.wait_for_alert(receiver)}\n", markup=False, soft_wrap=True)
+    etcd.becomes_healthy()
+    console.print("The node is uncordoned, and the member is back.\n")
+    forward = f"kubectl -n {orders.namespace} port-forward service/{RELEASE}-prometheus 9090"
+    direct = os.geteuid() == 0  # only root has routes to Services
+    address = stack.address() if direct else f"http://localhost:9090 after `{forward}`"
+    console.print(f"[bold green]Prometheus is at {address}[/]\n", soft_wrap=True)
 
 
 def _image() -> str:
