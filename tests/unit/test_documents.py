@@ -34,6 +34,7 @@ def test_each_reason_has_a_runbook_that_is_in_the_index(reason: BlockReason | Wa
 def test_each_runbook_is_for_an_existing_reason() -> None:
     assert {runbook.stem for runbook in RUNBOOKS.glob("*.md")} == {
         "README",
+        "Alerts",
         "ClusterLost",
         *BlockReason,
         *WarningReason,
