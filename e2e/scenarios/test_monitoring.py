@@ -118,7 +118,8 @@ def test_later_clusters_are_found_and_their_faults_reported(shop, kube):
     config = shop.stack.prometheus().api("status/config")
     Store(kube, namespace, "wrong").offer(namespace, s3={"bucket": "none", "endpoint": "http://s3:8333"})
     full = EtcdCluster(kube, namespace, "full").apply(replicas=1, etcd={"quota": "16Mi"}, storage={"size": "148Mi"})
-    failing = EtcdCluster(kube, namespace, "failing").apply(replicas=1, backup={"storeName": "wrong"})
+    failing = EtcdCluster(kube, namespace, "failing")
+    failing.apply(replicas=1, backup={"storeName": "wrong", "timeout": "20s"})  # ends the retries
     untested = EtcdCluster(kube, namespace, "untested").apply(replicas=1, backup={"storeName": "prod"})
     create_backup(failing.becomes_healthy(), "fails")
     create_backup(untested.becomes_healthy(), "untested", restoreTest=False)
@@ -161,15 +162,17 @@ def test_alerts_arrive_without_the_operator_one_prometheus_and_one_alertmanager(
         firing = shop.stack.replica(1).labels('ALERTS{cluster=~"orders|"}', "alertname")
         assert not firing & {"EtcdMemberDown", "EtcdNoFailureTolerance", "EtcdQuorumLost", "EtcdOperatorDown"}
 
+    def signal(program, name):
+        signal_container(cluster, kube.get(Kind.POD, shop.stack.namespace, f"{program}-monitoring-0"), program, name)
+
     first, second, _ = shop.orders.becomes_healthy().pods()
     eventually(all_is_well, every=1)
     since = time.time()
     with ExitStack() as faults:
         # A killed process would be back in seconds, and could deliver the alert itself. A stopped one stays away.
         for program in ("prometheus", "alertmanager"):
-            pod = kube.get(Kind.POD, shop.stack.namespace, f"{program}-monitoring-0")
-            signal_container(cluster, pod, program, "SIGSTOP")
-            faults.callback(kube.delete, Kind.POD, shop.stack.namespace, pod["metadata"]["name"], grace_seconds=1)
+            signal(program, "SIGSTOP")
+            faults.callback(signal, program, "SIGCONT")
         faults.enter_context(operator.down())
         faults.enter_context(without_peers(cluster, first))
         shop.receiver.gets("EtcdMemberDown", since=since, pod=first["metadata"]["name"])
