@@ -179,11 +179,12 @@ groups:
 
   - name: etcd-backups
     rules:
+      # For all reasons of BackupHealthy that have no alert of their own.
       - alert: EtcdBackupFailed
         expr: |
-          max by (namespace, cluster, reason) (etcd_operator_cluster_backup_state{
-            reason=~"BackupFailed|BackupOverdue|BackupsUnreadable|InvalidSchedule|RestoreTestFailed"
-          }) == 1
+          max by (namespace, cluster, reason) (
+            etcd_operator_cluster_backup_state{reason!~"BackedUp|NotTested|NoBackup|NotConfigured"}
+          ) == 1
         for: 15m
         labels: {severity: warning}
         annotations:

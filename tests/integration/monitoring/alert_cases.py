@@ -162,7 +162,7 @@ CASES = [
         Case("EtcdBackupFailed", reason, backups(reason), 15, ORDERS | {"reason": reason})
         for reason in ("BackupFailed", "BackupOverdue", "BackupsUnreadable", "InvalidSchedule", "RestoreTestFailed")
     ),
-    Case("EtcdBackupFailed", "there are no backups", backups("NotConfigured")),
+    *(Case("EtcdBackupFailed", reason, backups(reason)) for reason in ("NotConfigured", "NoBackup", "NotTested")),
     Case("EtcdBackupUntested", "no test", backups("NotTested"), 60),
     Case("EtcdBackupUntested", "the first test runs", {of("backup_state", reason="NotTested"): "1x30 stale"}),
     Case("EtcdBackupNeverTaken", "not configured", backups("NotConfigured"), 25 * 60),
