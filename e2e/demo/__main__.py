@@ -164,7 +164,8 @@ def _monitor(console: Console, cluster: Cluster, orders: Orders) -> None:
     forward = f"kubectl -n {orders.namespace} port-forward service/{RELEASE}-prometheus 9090"
     direct = os.geteuid() == 0  # only root has routes to Services
     address = stack.address() if direct else f"http://localhost:9090 after `{forward}`"
-    console.print(f"[bold green]Prometheus is at {address}[/]\n", soft_wrap=True)
+    console.print(f"[bold green]Prometheus is at {address}[/]", soft_wrap=True)
+    console.print("This build of it has no web pages. Ask its API, such as /api/v1/alerts or /api/v1/query?query=up\n")
 
 
 def _image() -> str:
