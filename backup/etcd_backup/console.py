@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Self, TextIO
 
 from etcd_backup.errors import BackupError, LocalError
 from etcd_backup.private_keys import without_private_keys
-from etcd_backup.short_audit import short_audit
+from etcd_backup.short_audit import LARGEST, short_audit
 from etcd_operator.agent_api import name_set
 from etcd_operator.agent_api.untrusted import printable
 
@@ -124,8 +124,13 @@ class Console(AbstractContextManager["Console"]):
             short |= {key: name_set.encode(short[key]) for key in _SETS & short.keys()}
             if len(skipped := short.get("skipped", ())) > _FEW:
                 short["skipped"] = [*skipped[:_FEW], f"{len(skipped) - _FEW} more"]
-            line = printable(json.dumps(short, ensure_ascii=False, separators=(",", ":")))
-            self._result_file.write_bytes(line.encode())
+            if len(_line(short)) > LARGEST:  # the lineage grows with each cluster of this name
+                short["manifest"].pop("lineage", None)
+            self._result_file.write_bytes(_line(short))
+
+
+def _line(document: Mapping[str, Any]) -> bytes:
+    return printable(json.dumps(document, ensure_ascii=False, separators=(",", ":"))).encode()
 
 
 def _expected(error: BaseException | None) -> BackupError | None:

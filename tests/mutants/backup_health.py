@@ -8,6 +8,10 @@ _AGENT = "../backup/etcd_backup"
 
 ALL = (
     *mutations(
+        f"{_AGENT}/console.py",
+        ("a long lineage doesn't cut off a report", "if len(_line(short)) > LARGEST:", "if False:"),
+    ),
+    *mutations(
         f"{_AGENT}/compare.py",
         ("a mismatch of hashes must repeat", "mismatches >= _MISMATCHES", "mismatches"),
         (

@@ -40,6 +40,9 @@ def test_a_manifest_with_the_longest_possible_names_fits(tmp_path: Path, capsys:
         recipients=("age1" + "q" * 58,) * 16,
         comparison=Comparison(("a" * 16,) * 3, ("b" * 16,) * 3),
         context={"spec": {"replicas": 3}},
+        replaces=(UID,) * 100,
+        replaces_cluster_ids=("c" * 16,) * 100,
+        restored_from=f"{'s' * 63}/{'c' * 52}/{UID}/{'n' * 128}",
     )
     assert len(report(tmp_path, {**document_of(saved), "created": True})) < MAX_BYTES
     capsys.readouterr()
@@ -51,3 +54,8 @@ def test_the_names_of_hundreds_of_backups_fit(tmp_path: Path, capsys: pytest.Cap
     assert len(written) < MAX_BYTES
     assert json.loads(written)["kept"]
     assert json.loads(capsys.readouterr().out)["kept"] == names, "the output has all names"
+
+
+def test_a_lineage_that_fits_is_reported(tmp_path):
+    written = report(tmp_path, document_of(backup("first", replaces=(UID,))))
+    assert json.loads(written)["manifest"]["lineage"]["replaces"] == [UID]
