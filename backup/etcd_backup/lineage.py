@@ -34,12 +34,17 @@ def source_uid(manifest: Manifest) -> str:
 
 
 def concurrent(uid: str, manifests: Sequence[Manifest], current: Iterable[Manifest]) -> set[str]:
-    """Return the UIDs in `current` with a backup after the first of `uid`, or after its first that replaces them."""
+    """Return the UIDs in `current` with a backup after the first of `uid`, unless they were replaced and have stopped.
+
+    A cluster has stopped if it has no backup after the first that replaces it, or after the last but one. The last one
+    alone proves nothing: two clusters with the same schedule take turns.
+    """
     own = [each for each in manifests if each.path.uid == uid]
     last = {each.path.uid: each.created for each in sorted(current, key=lambda each: each.created)}
 
     def since(other: str) -> datetime:
-        return min(each.created for each in [each for each in own if other in each.replaces] or own)
+        replacing = sorted(each.created for each in own if other in each.replaces)
+        return min(replacing[-2:] or (each.created for each in own))
 
     return {other for other, time in last.items() if other != uid and time > since(other)}
 

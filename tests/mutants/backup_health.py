@@ -26,6 +26,8 @@ ALL = (
     ),
     *mutations(
         f"{_AGENT}/lineage.py",
+        ("a dismissed cluster that takes turns is reported", "replacing[-2:]", "replacing[-1:]"),
+        ("a dismissed cluster that has stopped is passed over", "replacing[-2:]", "replacing"),
         (
             "a restore hides no cluster from before its source",
             "not began < each.created <= ended",

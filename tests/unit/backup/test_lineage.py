@@ -26,3 +26,13 @@ def test_a_restore_does_not_hide_older_or_restored_clusters(store, other):
     add(store, taken(4, "c3", restored_from=str(source.path)))
     with pytest.raises(RefusedError, match="doesn't continue all others"):
         default(store)
+
+
+def test_a_dismissed_cluster_counts_as_running_until_two_backups_follow_its_last_one(store):
+    for day in (1, 3, 5):
+        add(store, taken(day))
+        add(store, taken(day + 1, "b2", replaces=("a1",)))
+    with pytest.raises(RefusedError, match="ran at the same time"):
+        default(store)
+    new = add(store, taken(7, "b2", replaces=("a1",)))
+    assert default(store) == new.path
