@@ -12,6 +12,9 @@ if TYPE_CHECKING:
 
     from etcd_backup.manifest import Manifest
 
+_NEARLY_EMPTY = 1000
+"""The highest revision of a cluster that a restore passes over. The source's is no limit alone: a restore raises it."""
+
 
 def lineage(uid: str, manifests: Sequence[Manifest]) -> set[str]:
     """Return `uid` and the UIDs of the clusters that it succeeds, directly or through one of the others."""
@@ -50,7 +53,7 @@ def concurrent(uid: str, manifests: Sequence[Manifest], current: Iterable[Manife
 
 
 def _passed_over(restored: str, source: str, manifests: Sequence[Manifest]) -> set[str]:
-    """Return the clusters that started empty after `source`, and had ended when a user restored its backup instead."""
+    """Return the clusters that began after `source`, stayed nearly empty, and had ended when it was restored."""
     began = min((each.created for each in manifests if each.path.uid == source), default=None)
     if began is None or source == restored:
         return set()
@@ -60,4 +63,6 @@ def _passed_over(restored: str, source: str, manifests: Sequence[Manifest]) -> s
         for each in manifests
         if not began < each.created <= ended or each.restored_from or each.replaces or each.replaces_cluster_ids
     }
-    return {each.path.uid for each in manifests} - others
+    limit = min(_NEARLY_EMPTY, max(each.snapshot.revision for each in manifests if each.path.uid == source))
+    used = {each.path.uid for each in manifests if each.snapshot.revision > limit}
+    return {each.path.uid for each in manifests} - others - used

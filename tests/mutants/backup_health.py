@@ -26,6 +26,12 @@ ALL = (
     ),
     *mutations(
         f"{_AGENT}/lineage.py",
+        ("a restore hides no cluster that was used", " - others - used", " - others"),
+        (
+            "a source with a high revision hides no cluster that was used",
+            "_NEARLY_EMPTY = 1000",
+            "_NEARLY_EMPTY = 2**62",
+        ),
         ("a dismissed cluster that takes turns is reported", "replacing[-2:]", "replacing[-1:]"),
         ("a dismissed cluster that has stopped is passed over", "replacing[-2:]", "replacing"),
         (

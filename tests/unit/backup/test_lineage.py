@@ -2,7 +2,9 @@
 
 import pytest
 
+from etcd_backup.audit import audit
 from etcd_backup.errors import RefusedError
+from etcd_backup.predecessors import with_inherited_lineage
 from tests.unit.backup.memory_store import MemoryStore
 from tests.unit.backup.test_audit import add, default, taken
 
@@ -36,3 +38,12 @@ def test_a_dismissed_cluster_counts_as_running_until_two_backups_follow_its_last
         default(store)
     new = add(store, taken(7, "b2", replaces=("a1",)))
     assert default(store) == new.path
+
+
+@pytest.mark.parametrize(("of_source", "reached"), [(42, 900_000), (42, 43), (10**15, 900_000)])
+def test_a_restore_does_not_hide_a_cluster_that_started_empty_and_was_used(store, of_source, reached):
+    source = add(store, taken(1, revision=of_source))
+    add(store, taken(2, "b2", revision=1))
+    add(store, taken(3, "b2", revision=reached))
+    new = add(store, with_inherited_lineage(store, taken(4, "c3", restored_from=str(source.path))))
+    assert [each[0].path.uid for each in audit(store, new.path).earlier] == ["b2"]
