@@ -6,8 +6,16 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from etcd_backup.catalog import State, choose, concurrent_uids, not_replaced, read_catalog, unrelated_uids
-from etcd_backup.errors import BackupError, DamagedError, RejectedError
+from etcd_backup.catalog import (
+    MOST_UNANSWERED,
+    State,
+    choose,
+    concurrent_uids,
+    not_replaced,
+    read_catalog,
+    unrelated_uids,
+)
+from etcd_backup.errors import BackupError, DamagedError, RejectedError, StoreError
 from etcd_backup.layout import EXPIRED, MANIFEST, RESTORE_TEST
 from etcd_backup.manifest import write_time
 
@@ -56,18 +64,25 @@ class Audit:
 
 
 def audit(store: Store, path: BackupPath) -> Audit:
-    """Check the backups of the cluster whose newest one should be at `path`. Raises StoreError without an answer."""
+    """Check the backups of the cluster whose newest one should be at `path`.
+
+    Raises StoreError if the store gives no answer for that one, for one that may be the newest tested one, or for many.
+    """
     backups, listing = read_catalog(store, path.cluster)
-    for backup in backups:
-        if backup.unreadable is not None and not isinstance(backup.unreadable, RejectedError):
-            raise backup.unreadable
     named = [each for each in backups if each.path.cluster == path.cluster]
+    written = {item.key: item.modified for item in listing.objects}
+    own = [each for each in named if each.path.uid == path.uid and each.path.key(EXPIRED) not in written]
+    refusals = _refusals(store, own[:_PROBED])
+    lost = _losses(own, written, refusals)
+    sound = _newest([each for each in own if each.path not in lost], State.VERIFIED)
+    for backup in own:
+        may_be_last_tested = backup.path.key(RESTORE_TEST) in written and (not sound or backup.may_be_newer_than(sound))
+        error = backup.unreadable or refusals.get(backup.path)
+        if error is not None and _is_unanswered(error) and (backup.path == path or may_be_last_tested):
+            raise error
     new = next((each.manifest for each in named if each.path == path), None)
     if new is None:
         return Audit(f"the store doesn't return the manifest of {path}")
-    written = {item.key: item.modified for item in listing.objects}
-    own = [each for each in named if each.path.uid == path.uid and each.path.key(EXPIRED) not in written]
-    lost = _losses(store, own, written)
     intact = [(each.state, each.manifest) for each in not_replaced(own) if each.manifest and each.path not in lost]
     keys = _keys(new)
     tested = (each.created for state, each in intact if state is State.VERIFIED and _keys(each) == keys)
@@ -96,11 +111,30 @@ def _problem(backups: Sequence[Backup], new: Manifest) -> str:
     return f"{new.path.cluster} means {chosen.path}, not {new.path}"
 
 
-def _losses(store: Store, backups: Sequence[Backup], written: Mapping[str, datetime]) -> dict[BackupPath, str]:
-    with ThreadPoolExecutor(_CONNECTIONS) as pool:
-        refusals = dict(enumerate(pool.map(lambda each: _refusal(store, each), backups[:_PROBED])))
-    found = {each.path: _change(each, written) or refusals.get(index, "") for index, each in enumerate(backups)}
+def _losses(
+    backups: Sequence[Backup], written: Mapping[str, datetime], refusals: Mapping[BackupPath, BackupError]
+) -> dict[BackupPath, str]:
+    causes = {path: error.cause for path, error in refusals.items()}
+    found = {each.path: _change(each, written) or causes.get(each.path, "") for each in backups}
     return {path: why for path, why in found.items() if why}
+
+
+def _refusals(store: Store, backups: Sequence[Backup]) -> dict[BackupPath, BackupError]:
+    found: dict[BackupPath, BackupError] = {}
+    pool = ThreadPoolExecutor(_CONNECTIONS)
+    try:
+        for backup, error in zip(backups, pool.map(lambda each: _refusal(store, each), backups), strict=True):
+            if error is not None:
+                found[backup.path] = error
+                if sum(map(_is_unanswered, found.values())) >= MOST_UNANSWERED:
+                    raise error
+    finally:
+        pool.shutdown(cancel_futures=True)
+    return found
+
+
+def _is_unanswered(error: BackupError) -> bool:
+    return isinstance(error, StoreError) and not isinstance(error, RejectedError)
 
 
 def _change(backup: Backup, written: Mapping[str, datetime]) -> str:
@@ -116,15 +150,15 @@ def _change(backup: Backup, written: Mapping[str, datetime]) -> str:
     return "its data was written again after it was checked" if is_newer else ""
 
 
-def _refusal(store: Store, backup: Backup) -> str:
+def _refusal(store: Store, backup: Backup) -> BackupError | None:
     """Return why the store doesn't return the data: it may be archived, or the store's own key may be gone."""
     if backup.manifest is None or backup.problem is not None:
-        return ""
+        return None
     try:
         store.read_range(backup.path.key(backup.manifest.data.file), 0, 1, lambda _: None)
-    except (RejectedError, DamagedError) as error:
-        return error.cause
-    return ""
+    except (StoreError, DamagedError) as error:
+        return error
+    return None
 
 
 def _keys(manifest: Manifest) -> set[str]:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 _CONNECTIONS = 8
 
-_MOST_UNANSWERED = 8
+MOST_UNANSWERED = 8
 """If the store gives no answer for this many backups, the store has failed, and not those backups."""
 
 
@@ -90,7 +90,7 @@ def read_catalog(store: Store, path: str = "") -> tuple[tuple[Backup, ...], List
             backups.append(backup)
             if backup.unreadable is not None and not isinstance(backup.unreadable, RejectedError):
                 unanswered += 1
-                if unanswered >= _MOST_UNANSWERED:
+                if unanswered >= MOST_UNANSWERED:
                     raise backup.unreadable
     finally:
         pool.shutdown(cancel_futures=True)
@@ -182,7 +182,7 @@ def _require_answers(backups: Sequence[Backup], newest: Backup | None) -> None:
             doubt = f"the restore test of {backup.path} can't be read, which may have failed"
         elif backup.may_be_newer_than(newest) and not isinstance(error, ArchivedError):
             doubt = f"{backup.path} can't be read, which may be newer than {newest.path}"
-        elif not isinstance(error, RejectedError):
+        elif not isinstance(error, RejectedError) and backup.manifest is None:
             doubt = f"{backup.path} can't be read, which may have other data than {newest.path}"
         else:
             continue

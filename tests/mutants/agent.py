@@ -30,7 +30,11 @@ ALL = (
             "False",
         ),
         ("a backup whose test can't be read isn't chosen", "if backup is newest:", "if False:"),
-        ("no backup is chosen while an answer is missing", "elif not isinstance(error, RejectedError):", "elif False:"),
+        (
+            "no backup is chosen while an answer is missing",
+            "elif not isinstance(error, RejectedError) and backup.manifest is None:",
+            "elif False:",
+        ),
         ("unreadable backups aren't called damaged", "            raise error\n", "            continue\n"),
     ),
     *mutations(

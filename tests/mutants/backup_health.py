@@ -51,7 +51,9 @@ ALL = (
         ("a lost backup doesn't count as tested", " and each.path not in lost]", "]"),
         ("a test counts only for its recipients", " and _keys(each) == keys", ""),
         ("an overwritten backup is lost", "if is_newer else", "if False else"),
-        ("a backup isn't lost because the store fails", "            raise backup.unreadable", "            pass"),
+        ("nothing is pruned without an answer for the new backup", "(backup.path == path or may", "(may"),
+        ("nothing is pruned without an answer for the last tested backup", " or may_be_last_tested)", ")"),
+        ("backups aren't lost because the store fails", ">= MOST_UNANSWERED", "< 0"),
     ),
     *mutations(
         "controllers/backup/store_check.py",

@@ -93,11 +93,39 @@ def test_what_happens_to_a_backup_after_its_test_is_found(store, words):
     assert audit(store, old.path).problem
 
 
-def test_a_store_that_does_not_answer_has_lost_nothing(store):
+FILES = ("manifest.json", "restore-test.json", taken(1).data.file)
+
+
+@pytest.mark.parametrize("file", FILES)
+@pytest.mark.parametrize("new_is_tested", [True, False])
+def test_no_answer_for_the_newest_or_the_newest_tested_backup_fails_the_audit(store, file, new_is_tested):
+    add(store, taken(1))
+    tested, new = add(store, taken(2)), add(store, taken(3), tested=new_is_tested)
+    for doubtful in [new] if new_is_tested else [tested] if file == "restore-test.json" else [tested, new]:
+        store.errors = {doubtful.path.key(file): StoreError("no answer")}
+        with pytest.raises(StoreError):
+            audit(store, new.path)
+
+
+@pytest.mark.parametrize("file", FILES)
+def test_no_answer_for_an_old_backup_affects_that_one(store, file):
     old, new = add(store, taken(1)), add(store, taken(2))
-    store.errors[old.path.key("manifest.json")] = StoreError("no answer")
+    store.errors[old.path.key(file)] = StoreError("no answer")
+    found = audit(store, new.path)
+    assert (found.lost, found.verified) == ((f"{old.path.name}: no answer",), new.created)
+    if file == "manifest.json":  # a restore refuses, because it may show that the cluster started over
+        assert f"{old.path} can't be read" in found.problem
+    else:
+        assert (found.problem, default(store)) == ("", new.path)
+
+
+def test_no_answer_for_many_backups_fails_the_audit_without_any_test(store):
+    *old, new = (add(store, taken(day), tested=False) for day in range(1, 10))
+    store.errors = {each.path.key(each.data.file): StoreError("no answer") for each in old}
     with pytest.raises(StoreError):
         audit(store, new.path)
+    store.errors.popitem()
+    assert len(audit(store, new.path).lost) == 7
 
 
 @pytest.mark.parametrize(
