@@ -86,6 +86,7 @@ ALL = (
     ),
     *mutations(
         "plan/facts/running_backups.py",
+        ("a restore in place waits for a running backup", "if each.spec.source == source", "if False"),
         ("a restore doesn't wait for a backup that fails", "not each.message and ", ""),
         ("a restore doesn't wait for one backup after another", "(earlier and backup", "(backup"),
     ),

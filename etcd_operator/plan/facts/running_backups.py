@@ -8,6 +8,8 @@ from etcd_operator.api.backup import StoreSpec
 from etcd_operator.observation import Unknown
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from etcd_operator.observation import Backup, Observation
 
 
@@ -24,5 +26,13 @@ def awaited_backup(observed: Observation, path: str) -> Backup | None:
 
 def _is_meant(observed: Observation, backup: Backup, path: str) -> bool:
     # A source that still runs may always have a newer backup on its way.
-    earlier = observed.cluster.created is None or backup.created <= observed.cluster.created
+    since = _requested_at(observed)
+    earlier = since is None or backup.created <= since
     return backup.path == path or (earlier and backup.path.startswith(f"{path}/"))
+
+
+def _requested_at(observed: Observation) -> datetime | None:
+    """Return when the EtcdRestore was created, whose source the view has as its `bootstrap`, or else the cluster."""
+    requests = () if isinstance(observed.restores, Unknown) else observed.restores
+    source = observed.cluster.spec.bootstrap.restore
+    return max((each.created for each in requests if each.spec.source == source), default=observed.cluster.created)

@@ -13,6 +13,7 @@ from etcd_operator.resources.kinds import Kind
 from tests.builders import NOW, Stage, a_backup, an_observation, deleting, having
 from tests.unit.fakes import FakeKube
 from tests.unit.plan.decide import block_reasons, decide, steps_of
+from tests.unit.plan.in_place import SERVING, in_phase
 from tests.unit.plan.test_restore import SEARCH, after_search, failure, found, requested
 
 RUNNING = a_backup("last", phase=BackupPhase.TESTING, path="shop/orders/0d7c/last", location="s3://backups")
@@ -51,6 +52,21 @@ def test_other_backups_do_not_delay_a_restore(backup):
 
 def test_a_backup_that_is_named_is_awaited_whenever_it_began():
     assert decide(new(LATER, path=LATER.path)).steps == ()
+
+
+@pytest.mark.parametrize(("seconds", "waits"), [(-1, True), (1, False)])
+def test_a_restore_in_place_waits_for_a_backup_from_before_its_request(seconds, waits):
+    observed = in_phase(SERVING, "Preparing")
+    (request,) = observed.restores
+    request = replace(request, spec=replace(request.spec, source=replace(request.spec.source, path="shop/orders")))
+    observed = replace(
+        observed,
+        cluster=replace(observed.cluster, created=request.created - timedelta(days=30)),
+        restores=(request,),
+        store=new().store,
+        running_backups=(replace(RUNNING, created=request.created + timedelta(seconds=seconds)),),
+    )
+    assert (f"create Pod {SEARCH}" not in steps_of(decide(observed))) is waits
 
 
 def test_unreadable_backups_delay_only_an_empty_start():
