@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_operator import pki
 from etcd_operator.api import API_VERSION
+from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.cluster import ClientTLS, ClusterSpec, PeerTLS, WhenDeleted
 from etcd_operator.etcd.client import Endpoint, Member, MemberList, Status
 from etcd_operator.observation import (
@@ -302,6 +303,7 @@ def an_observation(
         at=at,
         nodes={"node-1": a_node()},
         kept_cas={IDENTITY.kept_ca_secret: a_kept_ca()} if stage >= Stage.STABLE else {},
+        backup_store=StoreSpec.parse({"s3": {"bucket": "backups"}}),
     )
 
 

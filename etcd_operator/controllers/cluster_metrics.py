@@ -52,7 +52,7 @@ class ClusterMetrics:
     def measure(self, metrics: Metrics, observed: Observation, status: Json, *, stale: bool) -> None:
         """Set all series. `status` is the one for `observed`, and `stale` whether it couldn't be saved."""
         cluster = (observed.cluster.namespace, observed.cluster.meta.name)
-        if not isinstance(observed.backups, Unknown):
+        if not isinstance(observed.backups, Unknown) and not isinstance(observed.backup_store, Unknown):
             self._backups = _present(_of_backups(metrics, observed))
         values = {
             (metrics.status_stale,): int(stale),

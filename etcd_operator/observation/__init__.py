@@ -346,6 +346,7 @@ class Observation:
     StorageClasses of claims that are too small to whether they allow expansion. `other_nodes` are a sample of other
     nodes, read only if the loss of one node or zone would cost the quorum. `backups` are read only if the spec
     configures backups. `store` is the EtcdBackupStore from which the cluster is restored; None if it isn't needed.
+    `backup_store` is that of `spec.backup`; None if there is none.
 
     `restores` are the cluster's EtcdRestores, oldest first. `kept_claims` have data of earlier or replaced clusters,
     and `volume_pods` inspect or mark volumes. `kept_cas` are copies of client CAs, also of earlier clusters. During a
@@ -375,6 +376,7 @@ class Observation:
     source_backup: Backup | Unknown | None = None
     findings: Findings = field(default_factory=Findings)
     running_backups: tuple[Backup, ...] | Unknown = ()
+    backup_store: StoreSpec | Unknown | None = None
 
     def node_of_missing_pod(self, member: str) -> Node | None:
         """Return the lost node on which `member` ran last, if its Pod was deleted by force; None otherwise.

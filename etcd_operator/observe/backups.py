@@ -1,4 +1,4 @@
-"""Reads the EtcdBackups of a cluster. There may be hundreds, so they are cached."""
+"""Reads the EtcdBackups of a cluster, and their store. Both are cached: there may be hundreds of backups."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.backup import StoreSpec
 from etcd_operator.kube.errors import NotFound, Refused, ServerFailed
 from etcd_operator.observation import Unknown
 from etcd_operator.observe import parse
@@ -18,14 +19,15 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Backup, Cluster
 
 FRESH = timedelta(seconds=30)
-"""How long the cache is valid if all backups have ended."""
+"""How long the cache is valid: for the store, and for the backups if all have ended."""
 
 
 @dataclass(slots=True)
 class Backups:
-    """The EtcdBackups of one cluster, with the time when they were read."""
+    """The EtcdBackups and the EtcdBackupStore of one cluster, with the times when they were read."""
 
     _known: tuple[datetime, tuple[Backup, ...]] | None = None
+    _store: tuple[datetime, str, StoreSpec | None] | None = None
 
     async def read(self, kube: Kube, cluster: Cluster, *, now: datetime) -> tuple[Backup, ...] | Unknown:
         """Return the EtcdBackups of a cluster, none if it has no backup settings.
@@ -44,9 +46,23 @@ class Backups:
             return found
         return self._known[1]
 
+    async def read_store(self, kube: Kube, cluster: Cluster, *, now: datetime) -> StoreSpec | Unknown | None:
+        """Return the EtcdBackupStore of `spec.backup`; None if there is none. Failures are as in `read`."""
+        if cluster.spec.backup is None:
+            return None
+        name = cluster.spec.backup.store_name
+        if self._store is None or self._store[1] != name or not timedelta(0) <= now - self._store[0] < FRESH:
+            try:
+                self._store = now, name, StoreSpec.parse((await kube.get(Kind.STORE, cluster.namespace, name))["spec"])
+            except NotFound:
+                self._store = now, name, None
+            except (Refused, ServerFailed) as error:
+                return Unknown(error.message)
+        return self._store[2]
+
     def forget(self) -> None:
         """Clear the cache, because a backup is being created or deleted."""
-        self._known = None
+        self._known = self._store = None
 
 
 async def backups_of(kube: Kube, namespace: str, name: str, uid: str) -> tuple[Backup, ...]:

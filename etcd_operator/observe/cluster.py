@@ -68,5 +68,6 @@ async def observe(  # noqa: PLR0913 - one argument for each source
         kept_cas=objects.kept_cas,
         source_backup=objects.source_backup,
         running_backups=objects.running_backups,
+        backup_store=objects.backup_store,
     )
     return with_sizing(observed)

@@ -73,6 +73,7 @@ class Objects:
     kept_cas: Mapping[str, Secret] = field(default_factory=dict)
     source_backup: Backup | Unknown | None = None
     running_backups: tuple[Backup, ...] | Unknown = ()
+    backup_store: StoreSpec | Unknown | None = None
 
 
 async def read(
@@ -120,11 +121,12 @@ async def read(
         *former,
     )
     waiting = [body["metadata"]["uid"] for kind in (Kind.POD, Kind.CLAIM) for body in ours[kind] if _waits(body, now)]
+    backups = Backups() if backups is None else backups
     causes, known, classes, saved, store, source_backup = await asyncio.gather(
         _events(kube, namespace, waiting, {claim.meta.uid for claim in claims if claim.expanding}),
         nodes.read(kube, set(filter(None, places)), now=now),
         _classes(kube, cluster, claims),
-        (Backups() if backups is None else backups).read(kube, cluster, now=now),
+        backups.read(kube, cluster, now=now),
         read_store(kube, cluster, source),
         read_source_backup(kube, cluster, source, (*claims, *kept)),
     )
@@ -157,6 +159,7 @@ async def read(
         kept_cas={secret.meta.name: secret for secret in kept_cas},
         source_backup=source_backup,
         running_backups=await read_running_backups(kube, cluster, source),
+        backup_store=await backups.read_store(kube, cluster, now=now),
     )
 
 

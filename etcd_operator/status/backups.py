@@ -13,7 +13,7 @@ from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.store_check import outdated_test
+from etcd_operator.plan.facts.store_check import in_store, outdated_test
 from etcd_operator.plan.schedule import CLOCK_TOLERANCE, LONGEST_SPREAD, ScheduleError, latest_slot
 from etcd_operator.status.backup_problems import blocked_backups, explained, restore_problems, unchecked_store
 from etcd_operator.status.backup_schedule import Outlook, outlook
@@ -64,6 +64,13 @@ def backup_health(observed: Observation) -> BackupHealth:
     if isinstance(backups, Unknown):
         message = f"EtcdBackups can't be read: {backups.reason}"
         return BackupHealth(None, None, healthy=None, reason=Reason.BACKUPS_UNREADABLE, message=message)
+    if isinstance(observed.backup_store, Unknown):
+        message = f"EtcdBackupStore {settings.store_name} can't be read: {observed.backup_store.reason}"
+        return BackupHealth(None, None, healthy=None, reason=Reason.BACKUPS_UNREADABLE, message=message)
+    if observed.backup_store is None:
+        message = f"there is no EtcdBackupStore {settings.store_name}: create it, or correct backup.storeName"
+        return BackupHealth(None, None, healthy=False, reason=Reason.STORE_NOT_FOUND, message=message)
+    backups = in_store(observed, backups)
     backups = tuple(each for each in backups if each.saved_at is None or each.saved_at < observed.at + CLOCK_TOLERANCE)
     record = observed.cluster.record
     is_starting = record.in_place is not None and record.in_place.phase is InPlacePhase.STARTING
@@ -98,9 +105,7 @@ def _problems(
     if attempt is not None and attempt.phase is BackupPhase.FAILED:
         yield Reason.BACKUP_FAILED, f"{attempt.meta.name} failed: {explained(attempt)}"
     last = _newest(backup for backup in backups if backup.phase is BackupPhase.COMPLETE)
-    if last is None or last.saved_at is None:
-        yield Reason.NO_BACKUP, f"there is no backup yet{_reason(settings, backups)}"
-    elif last.store_name not in {"", settings.store_name}:
+    if last is None or last.saved_at is None or not (last.location or last.store_name in {"", settings.store_name}):
         yield Reason.NO_BACKUP, f"there is no backup in {settings.store_name} yet{_reason(settings, backups)}"
     # The store's clock may be behind.
     elif due is not None and max(last.saved_at, last.slot or last.saved_at) < due:

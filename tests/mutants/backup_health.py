@@ -66,6 +66,9 @@ ALL = (
     ),
     *mutations(
         "status/backups.py",
+        ("backups in another store aren't healthy", "    backups = in_store(observed, backups)\n", ""),
+        ("a missing store is reported", "if observed.backup_store is None:", "if False:"),
+        ("backups aren't healthy in an unknown store", "if isinstance(observed.backup_store, Unknown):", "if False:"),
         ("backups are healthy only if a restore finds them", "        restore_problems(backups),\n", ""),
         ("backups aren't healthy in an unchecked store", "        unchecked_store(backups),\n", ""),
         (

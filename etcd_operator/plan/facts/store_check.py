@@ -5,11 +5,21 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.store_check import StoreCheck
+from etcd_operator.observation import Unknown
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from etcd_operator.observation import Backup
+    from etcd_operator.observation import Backup, Observation
+
+
+def in_store(observed: Observation, backups: Iterable[Backup]) -> tuple[Backup, ...]:
+    """Return the backups without those that have ended in another bucket or folder than the cluster's store has."""
+    store = observed.backup_store
+    if isinstance(store, Unknown):
+        return tuple(backups)
+    locations = {""} if store is None else {"", store.location}
+    return tuple(each for each in backups if each.location in locations or not each.finished)
 
 
 def checks(backups: Iterable[Backup]) -> list[tuple[Backup, StoreCheck]]:

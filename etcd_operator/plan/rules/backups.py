@@ -12,7 +12,7 @@ from etcd_operator.api.backup import BackupPhase, RestoreTests
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.store_check import last_check, outdated_test
+from etcd_operator.plan.facts.store_check import in_store, last_check, outdated_test
 from etcd_operator.plan.facts.upgrade_backup import needs_backup, upgrade_backups
 from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.model import REQUEUE_STABLE, Create, Delete, Plan
@@ -88,7 +88,8 @@ def _after_restore(state: ClusterState, settings: BackupSettings, backups: Seque
 
 def _after_dismissal(state: ClusterState, settings: BackupSettings, backups: Sequence[Backup]) -> Iterator[Step]:
     """Back up a cluster whose spec dismisses earlier ones. A restore only learns that from a backup."""
-    if not any(each["uid"] in settings.dismissed_clusters for each in last_check(backups).earlier):
+    earlier = last_check(in_store(state.observed, backups)).earlier
+    if not any(each["uid"] in settings.dismissed_clusters for each in earlier):
         return
     tested = settings.restore_test is not RestoreTests.NEVER
     body = backup_after_dismissal(state.identity, settings.dismissed_clusters, state.observed.at, restore_test=tested)
@@ -111,7 +112,8 @@ def _scheduled(state: ClusterState, settings: BackupSettings, backups: Sequence[
     for backup in unfinished:
         if backup.saved_at is None:
             yield from _delete(backup, f"{backup.meta.name} did not start before the next one was due")
-    body = scheduled_backup(state.identity, slot, restore_test=_is_tested(settings, backups, slot))
+    tested = _is_tested(settings, in_store(state.observed, backups), slot)
+    body = scheduled_backup(state.identity, slot, restore_test=tested)
     yield Create(Kind.BACKUP, body["metadata"]["name"], body, f"a backup has been due since {slot:%Y-%m-%d %H:%M} UTC")
 
 

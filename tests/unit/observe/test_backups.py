@@ -75,3 +75,17 @@ async def test_backups_are_unknown_if_the_api_server_rejects_the_request() -> No
     kube.calls.clear()
     assert await Backups().read(kube, an_observation(Stage.STABLE).cluster, now=NOW) == ()
     assert kube.calls == []
+
+
+async def test_the_store_is_cached_by_its_name_and_only_missing_if_the_api_server_says_so():
+    kube, backups = FakeKube(), Backups()
+    assert await backups.read_store(kube, CLUSTER, now=NOW) is None
+    kube.put(Kind.STORE, {"metadata": {"name": "prod", "namespace": "shop"}, "spec": {"s3": {"bucket": "b"}}})
+    assert await backups.read_store(kube, CLUSTER, now=NOW + FRESH / 2) is None
+    assert (await backups.read_store(kube, CLUSTER, now=NOW + FRESH)).location == "s3://b"
+    assert len(kube.calls) == 2
+    other = with_spec(an_observation(Stage.STABLE), backup=backup_settings(storeName="other")).cluster
+    assert await backups.read_store(kube, other, now=NOW + FRESH) is None
+    for error in (Refused("forbidden", code=403), ServerFailed("not defined", code=404)):
+        kube.faults["get", "EtcdBackupStore", "prod"] = error
+        assert isinstance(await backups.read_store(kube, CLUSTER, now=NOW + FRESH), Unknown)

@@ -276,3 +276,9 @@ def test_one_backup_records_that_an_earlier_cluster_is_dismissed():
     (step,) = steps(observed(last, dismissedClusters=["a1"]))
     assert step.startswith("create EtcdBackup orders-dismissed-")
     assert steps(observed(last, a_backup(step.split()[-1]), dismissedClusters=["a1"])) == set()
+
+
+@pytest.mark.parametrize(("location", "tested"), [("s3://backups", False), ("s3://old", True)])
+def test_the_first_backup_in_another_store_is_tested(location, tested):
+    plan = back_up(cluster_state(observed(scheduled(11, location=location), restoreTest="Daily")))
+    assert created_body(plan, "EtcdBackup", "orders-20261122-1200")["spec"]["restoreTest"] is tested

@@ -57,6 +57,16 @@ def test_backups_are_healthy_only_if_a_restore_would_bring_them_back(backups, re
     assert (health.reason, health.healthy) == (reason, reason == "BackedUp")
 
 
+def test_only_backups_and_checks_in_the_current_store_count():
+    here, elsewhere = replace(GOOD, location="s3://backups"), replace(after(earlier=(EARLIER,)), location="s3://old")
+    assert backup_health(observed(replace(here, store_name="renamed"), elsewhere)).reason == "BackedUp"
+    assert backup_health(observed(replace(here, location="s3://backups/old"))).reason == "NoBackup"
+    assert backup_health(observed(replace(here, tested=None), replace(elsewhere, tested=True))).reason == "NotTested"
+    for store, expected in ((None, (False, "StoreNotFound")), (Unknown("forbidden"), (None, "BackupsUnreadable"))):
+        health = backup_health(replace(observed(here), backup_store=store))
+        assert (health.healthy, health.reason) == expected
+
+
 def test_a_backup_that_is_replaced_every_minute_is_blocked_but_not_that_of_a_hibernated_cluster():
     assert backup_health(observed(GOOD, replace(STUCK, created=NOW), schedule="* * * * *")).reason == "BackupBlocked"
     assert backup_health(hibernated(GOOD, STUCK)).healthy

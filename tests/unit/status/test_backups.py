@@ -85,7 +85,7 @@ def test_the_message_says_what_failed_or_what_the_next_backup_waits_for() -> Non
     )
     waiting = a_backup("next", phase=BackupPhase.WAITING, message="there is no store")
     assert backup_health(observed(OLD, waiting)).message.endswith(": next: there is no store")
-    assert backup_health(observed(waiting)).message == "there is no backup yet: next: there is no store"
+    assert backup_health(observed(waiting)).message == "there is no backup in prod yet: next: there is no store"
 
 
 @pytest.mark.parametrize(("phase", "healthy"), [("Preparing", True), ("Starting", False)])
