@@ -13,7 +13,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
     from typing import Any
 
-    from etcd_operator.api.store_check import StoreCheck
     from etcd_operator.observation import Backup, Observation
 
 BLOCKED_AFTER = timedelta(seconds=45)
@@ -56,11 +55,11 @@ def blocked_backups(observed: Observation, backups: Sequence[Backup], *, missed:
             yield Reason.BACKUP_BLOCKED, f"{backup.meta.name} can't go on: {explained(backup)}"
 
 
-def restore_problems(backups: Sequence[Backup]) -> Iterator[tuple[Reason, str]]:
+def restore_problems(observed: Observation, backups: Sequence[Backup]) -> Iterator[tuple[Reason, str]]:
     """Yield why a restore without a path wouldn't bring back the last backup."""
     check = last_check(backups)
     if check.earlier:
-        yield Reason.EARLIER_BACKUPS, earlier_backups(check)
+        yield Reason.EARLIER_BACKUPS, earlier_backups(observed, backups)
     if check.restore_problem:
         yield Reason.NOT_RESTORABLE, f"a restore without a path wouldn't take the last backup: {check.restore_problem}"
 
@@ -72,16 +71,32 @@ def unchecked_store(backups: Sequence[Backup]) -> Iterator[tuple[Reason, str]]:
         yield Reason.STORE_NOT_CHECKED, f"the store couldn't be checked after the last backup: {errors[-1]}"
 
 
-def earlier_backups(check: StoreCheck) -> str:
-    """Return what the store has of earlier clusters, and the two ways out."""
+def earlier_backups(observed: Observation, backups: Sequence[Backup]) -> str:
+    """Return what the store has of earlier clusters, and the ways out."""
+    check, settings = last_check(backups), observed.cluster.spec.backup
     more = check.earlier_count - len(check.earlier)
     found = "; ".join((*map(_described, check.earlier), *([f"and {more} more"] if more > 0 else [])))
-    uids = ", ".join(each["uid"] for each in check.earlier)
-    return (
+    message = (
         f"the store has backups of an earlier cluster with this name, so a restore without a path is refused: {found}. "
-        f"To get that data back, apply an EtcdRestore with this path. If you don't need it, add {uids} to "
-        "backup.dismissedClusters"
+        "To get that data back, apply an EtcdRestore with this path"
     )
+    uids = [each["uid"] for each in check.earlier]
+    dismissed = [uid for uid in uids if settings is not None and uid in settings.dismissed_clusters]
+    if others := [uid for uid in uids if uid not in dismissed]:
+        message += f". If you don't need it, add {', '.join(others)} to backup.dismissedClusters"
+    if dismissed:
+        message += (
+            f". The dismissal of {', '.join(dismissed)} takes effect with the next backup. If that cluster has taken "
+            f"a backup since, stop its backups, then take two of this cluster{_last_error(backups)}"
+        )
+    return message
+
+
+def _last_error(backups: Sequence[Backup]) -> str:
+    """Return what keeps the newest backup from completing or from checking the store; empty if nothing does."""
+    last = max(backups, key=lambda each: each.created)
+    error = explained(last) if last.check is None else last.check.error
+    return error and f". {last.meta.name}: {error}"
 
 
 def _described(cluster: Mapping[str, Any]) -> str:

@@ -23,7 +23,7 @@ def backup_warnings(observed: Observation) -> dict[WarningReason, str]:
     health = backup_health(observed)
     check, last = last_check(health.backups), health.last
     found = {
-        WarningReason.EARLIER_BACKUPS: check.earlier and earlier_backups(check),
+        WarningReason.EARLIER_BACKUPS: check.earlier and earlier_backups(observed, health.backups),
         WarningReason.BACKUPS_LOST: check.lost and f"these backups can't be relied on: {'; '.join(check.lost)}",
         WarningReason.BACKUP_KEYS_CHANGED: check.other_keys and _other_keys(check.other_keys),
         WarningReason.BACKUPS_NOT_PRUNED: "; ".join(check.prune_warnings),

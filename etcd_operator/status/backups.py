@@ -82,7 +82,7 @@ def backup_health(observed: Observation) -> BackupHealth:
     last_tested = _newest(backup for backup in backups if backup.tested)
     ahead = outlook(observed, settings, backups)
     problems = chain(
-        restore_problems(backups),
+        restore_problems(observed, backups),
         _problems(observed, settings, backups),
         blocked_backups(observed, backups, missed=ahead.missed),
         unchecked_store(backups),

@@ -69,7 +69,7 @@ ALL = (
         ("backups in another store aren't healthy", "    backups = in_store(observed, backups)\n", ""),
         ("a missing store is reported", "if observed.backup_store is None:", "if False:"),
         ("backups aren't healthy in an unknown store", "if isinstance(observed.backup_store, Unknown):", "if False:"),
-        ("backups are healthy only if a restore finds them", "        restore_problems(backups),\n", ""),
+        ("backups are healthy only if a restore finds them", "        restore_problems(observed, backups),\n", ""),
         ("backups aren't healthy in an unchecked store", "        unchecked_store(backups),\n", ""),
         (
             "backups aren't healthy while one is stuck",
@@ -85,7 +85,12 @@ ALL = (
             "if outdated_test(backups) or last_check(backups).lost:",
             "if False:",
         ),
-        ("a dismissal causes one backup", "if not any(each.meta.name == name for each in backups):", "if True:"),
+        ("a dismissal causes one backup", "if attempts := [", "if attempts := [] and ["),
+        (
+            "a retry of a dismissal counts as an attempt",
+            'f"{each.meta.name}-".startswith(f"{name}-")',
+            "each.meta.name == name",
+        ),
     ),
     *mutations(
         "plan/facts/running_backups.py",

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from etcd_operator.api.backup import BackupSettings
+    from etcd_operator.api.cluster import Json
     from etcd_operator.observation import Backup
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
@@ -82,8 +83,7 @@ def _after_restore(state: ClusterState, settings: BackupSettings, backups: Seque
         return
     tested = settings.restore_test is not RestoreTests.NEVER
     body = backup_after_restore(state.identity, cluster_id, state.observed.at, restore_test=tested)
-    if all(each.meta.name != body["metadata"]["name"] for each in backups):
-        yield Create(Kind.BACKUP, body["metadata"]["name"], body, "the restored cluster has no backup yet")
+    yield from _until_complete(state, backups, body, "the restored cluster has no backup yet")
 
 
 def _after_dismissal(state: ClusterState, settings: BackupSettings, backups: Sequence[Backup]) -> Iterator[Step]:
@@ -93,9 +93,18 @@ def _after_dismissal(state: ClusterState, settings: BackupSettings, backups: Seq
         return
     tested = settings.restore_test is not RestoreTests.NEVER
     body = backup_after_dismissal(state.identity, settings.dismissed_clusters, state.observed.at, restore_test=tested)
+    yield from _until_complete(state, backups, body, "no backup records backup.dismissedClusters yet")
+
+
+def _until_complete(state: ClusterState, backups: Sequence[Backup], body: Json, why: str) -> Iterator[Step]:
+    """Create a backup with a fixed name once. Some time after a failure, try again with the time added to the name."""
     name = body["metadata"]["name"]
-    if not any(each.meta.name == name for each in backups):
-        yield Create(Kind.BACKUP, name, body, "no backup records backup.dismissedClusters yet")
+    if attempts := [each for each in backups if f"{each.meta.name}-".startswith(f"{name}-")]:
+        retry = _retry(max(attempts, key=lambda each: each.created), state.observed.at)
+        if retry is None:
+            return
+        name = f"{name}-{retry:%Y%m%d-%H%M}"
+    yield Create(Kind.BACKUP, name, {**body, "metadata": {**body["metadata"], "name": name}}, why)
 
 
 def _scheduled(state: ClusterState, settings: BackupSettings, backups: Sequence[Backup]) -> Iterator[Step]:

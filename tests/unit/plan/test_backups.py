@@ -13,8 +13,9 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.store_check import StoreCheck
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.upgrade_backup import needs_backup
-from etcd_operator.plan.rules.backups import KEPT_FAILURES, back_up
+from etcd_operator.plan.rules.backups import KEPT_FAILURES, RETRY_SCHEDULED, back_up
 from etcd_operator.plan.rules.upgrades import set_version
+from etcd_operator.record import Replaced
 from etcd_operator.resources.backup import BEFORE_VERSION, SLOT
 from tests.builders import NOW, Stage, a_backup, an_observation, deleting, not_responding, with_record, with_spec
 from tests.spec import backup_settings
@@ -282,3 +283,20 @@ def test_one_backup_records_that_an_earlier_cluster_is_dismissed():
 def test_the_first_backup_in_another_store_is_tested(location, tested):
     plan = back_up(cluster_state(observed(scheduled(11, location=location), restoreTest="Daily")))
     assert created_body(plan, "EtcdBackup", "orders-20261122-1200")["spec"]["restoreTest"] is tested
+
+
+@pytest.mark.parametrize("restored", [False, True])
+def test_a_failed_backup_after_a_dismissal_or_a_restore_is_retried_without_a_schedule(restored):
+    def due(*attempts):
+        last = scheduled(9, check=StoreCheck(earlier=({"uid": "a1"},)))
+        seen = observed(last, *attempts, schedule=None, dismissedClusters=["a1"])
+        if restored:
+            seen = with_spec(seen, backup=backup_settings(schedule=None))
+            seen = with_record(seen, replaced=(Replaced(1, "uid", "3.6.16", 1),))
+        return [step.split()[-1] for step in steps(seen)]
+
+    (name,) = due()
+    failed = a_backup(name, phase=BackupPhase.FAILED, created=LATE - RETRY_SCHEDULED)
+    assert due(replace(failed, created=LATE)) == []
+    assert due(failed) == [f"{name}-20261122-1259"]
+    assert due(failed, a_backup(f"{name}-20261122-1258", created=LATE)) == []

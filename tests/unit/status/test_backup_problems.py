@@ -99,6 +99,13 @@ def test_earlier_backups_are_described_with_both_ways_out():
     assert "add a1 to backup.dismissedClusters" in message
 
 
+@pytest.mark.parametrize("attempt", [FAILED, replace(after(2, error="no such bucket"), created=NOW)])
+def test_a_dismissal_without_effect_is_explained(attempt):
+    message = backup_health(observed(after(earlier=(EARLIER,)), attempt, dismissedClusters=["a1"])).message
+    assert "add a1" not in message
+    assert message.endswith(f"then take two of this cluster. {attempt.meta.name}: no such bucket")
+
+
 @pytest.mark.parametrize(
     ("backup", "reasons"),
     [
