@@ -17,6 +17,9 @@ if TYPE_CHECKING:
 
 _SMALLEST_STEP = 64 * 2**20
 
+_FULLEST_START = 0.8
+"""The share of the quota that restored data may take, if a larger quota is possible."""
+
 
 def with_sizing(observed: Observation) -> Observation:
     """Return `observed` with the sizing that is in force from now on."""
@@ -33,7 +36,7 @@ def _has_served(record: MembershipRecord) -> bool:
 
 
 def _before_first_client(observed: Observation) -> Sizing:
-    """Return the sizing of a cluster that is starting. A backup that doesn't fit with it gets the largest quota."""
+    """Return the sizing of a cluster that is starting. A backup that would nearly fill it gets a larger quota."""
     spec, sizing = observed.cluster.spec, observed.cluster.spec.sizing
     if _is_new(observed):
         sizing = replace(sizing, log_reserve=LOG_RESERVE)
@@ -41,7 +44,9 @@ def _before_first_client(observed: Observation) -> Sizing:
         sizing = replace(sizing, memory_limit=_imposed_limit(observed))
     needed = observed.cluster.record.restored_bytes
     options = (sizing, replace(sizing, memory_limit=None), replace(sizing, memory_limit=None, log_reserve=0))
-    return next((each for each in options if needed < tuning(replace(spec, sizing=each)).quota), options[-1])
+    quotas = {each: tuning(replace(spec, sizing=each)).quota for each in options}
+    roomy = (each for each, quota in quotas.items() if needed < _FULLEST_START * quota)
+    return next(roomy, max(quotas, key=quotas.__getitem__))
 
 
 def _is_new(observed: Observation) -> bool:

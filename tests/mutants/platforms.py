@@ -22,7 +22,9 @@ ALL = (
         ("a cluster that has lost its status keeps its quota", " or observed.claims)", ")"),
         ("the quota of an earlier release ignores a LimitRange", "sizing.log_reserve and sizing.m", "sizing.m"),
         ("the first Pods are recreated for their quota only once they are placed", " and _is_placed(observed)", ""),
-        ("the reserve never keeps a backup from fitting its quota", "if needed < tuning", "if 0 < tuning"),
+        ("the reserve never keeps a backup from fitting its quota", "if needed < _FULL", "if 0 < _FULL"),
+        ("restored data leaves room for writes", "_FULLEST_START * quota", "quota"),
+        ("the reserve is given up only for a larger quota", "max(quotas, key=quotas.__getitem__)", "options[-1]"),
     ),
     *mutations(
         "plan/rules/rollout.py",

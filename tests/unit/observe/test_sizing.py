@@ -98,12 +98,17 @@ def test_a_limit_in_the_spec_wins():
     assert quota(saved(asked, Sizing(LOG_RESERVE, 512 * MEBIBYTE))) == 1024
 
 
-@pytest.mark.parametrize(("size", "expected"), [(200, 256), (300, 3840), (4000, 4096), (5000, 4096)])
+@pytest.mark.parametrize(("size", "expected"), [(204, 256), (205, 3840), (255, 3840), (3100, 4096), (5000, 4096)])
 @pytest.mark.parametrize("in_place", [False, True])
 def test_a_backup_that_fitted_the_quota_of_an_earlier_release_still_fits(size, expected, in_place):
     run = InPlace("r", "u", InPlacePhase.PREPARING, MembershipRecord(restore=backup(size)))
     restoring = with_record(STARTING, in_place=run) if in_place else with_record(STARTING, restore=backup(size))
     assert quota(limited(saved(restoring, RESERVED))) == expected
+
+
+def test_the_reserve_stays_if_the_quota_would_be_the_same_without_it():
+    restoring = with_record(with_spec(STARTING, etcd={"quota": "256Mi"}), restore=backup(255))
+    assert with_sizing(saved(restoring, RESERVED)).cluster.spec.sizing.log_reserve == LOG_RESERVE
 
 
 @pytest.mark.parametrize(("size", "rounded"), [(1, 64), (63, 64), (64, 128), (1000, 1024), (2100, 2304)])
