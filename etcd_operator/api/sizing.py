@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import json
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Self
 
 if TYPE_CHECKING:
@@ -31,3 +32,15 @@ class Sizing:
         """Return `status.sizing`."""
         known = {"memoryLimitBytes": self.memory_limit, "databaseBytes": self.database}
         return {"logReserveBytes": self.log_reserve, **{name: size for name, size in known.items() if size}}
+
+    @classmethod
+    def from_annotation(cls, text: str) -> Self | None:
+        """Parse the annotation of a claim; None if it is invalid."""
+        try:
+            return cls.parse({name: int(size) for name, size in json.loads(text).items()})
+        except (AttributeError, OverflowError, TypeError, ValueError):
+            return None
+
+    def to_annotation(self) -> str:
+        """Return the sizes that are fixed, for the annotation of a claim."""
+        return json.dumps(replace(self, database=0).to_json(), separators=(",", ":"))

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.observation import Observation
 from etcd_operator.observe import etcd as etcd_reader
 from etcd_operator.observe import kubernetes
+from etcd_operator.observe.pins import with_pins
 from etcd_operator.observe.restore import download_progress
 from etcd_operator.observe.sizing import with_sizing
 
@@ -70,4 +71,4 @@ async def observe(  # noqa: PLR0913 - one argument for each source
         running_backups=objects.running_backups,
         backup_store=objects.backup_store,
     )
-    return with_sizing(observed)
+    return with_sizing(with_pins(observed))

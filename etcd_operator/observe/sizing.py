@@ -5,13 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.sizing import Sizing
 from etcd_operator.observation import Unknown
 from etcd_operator.resources import admitted
+from etcd_operator.resources.ownership import SIZING
 from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since
 from etcd_operator.resources.tuning import LOG_RESERVE, tuning
 
 if TYPE_CHECKING:
-    from etcd_operator.api.sizing import Sizing
     from etcd_operator.observation import Observation
     from etcd_operator.record import MembershipRecord
 
@@ -25,8 +26,14 @@ def with_sizing(observed: Observation) -> Observation:
     """Return `observed` with the sizing that is in force from now on."""
     cluster = observed.cluster
     sizing = cluster.spec.sizing if _has_served(cluster.record) else _before_first_client(observed)
-    sizing = replace(sizing, database=_database(observed) or sizing.database)
+    sizing = replace(_on_claims(observed) or sizing, database=_database(observed) or sizing.database)
     return replace(observed, cluster=replace(cluster, spec=replace(cluster.spec, sizing=sizing)))
+
+
+def _on_claims(observed: Observation) -> Sizing | None:
+    """Return the sizing that claims got before clients reached their members; None if no claim has one."""
+    texts = (claim.meta.annotations.get(SIZING, "") for _, claim in sorted(observed.claims.items()))
+    return next(filter(None, map(Sizing.from_annotation, texts)), None)
 
 
 def _has_served(record: MembershipRecord) -> bool:

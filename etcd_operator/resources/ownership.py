@@ -21,6 +21,9 @@ MEMBER = f"{GROUP}/member"
 CLUSTER_ID = f"{GROUP}/cluster-id"
 """The label of a claim that has data of a cluster to which clients could write: etcd's cluster ID in hexadecimal."""
 
+SIZING = f"{GROUP}/sizing"
+"""The annotation of such a claim with what the automatic quota depends on. It outlasts a lost status."""
+
 KEPT_CA = f"{GROUP}/kept-ca"
 """The label of the Secret with a copy of the client CA. The claims own it, not the EtcdCluster."""
 

@@ -25,6 +25,7 @@ ALL = (
         ("the reserve never keeps a backup from fitting its quota", "if needed < _FULL", "if 0 < _FULL"),
         ("restored data leaves room for writes", "_FULLEST_START * quota", "quota"),
         ("the reserve is given up only for a larger quota", "max(quotas, key=quotas.__getitem__)", "options[-1]"),
+        ("a lost status doesn't change the quota", "_on_claims(observed) or sizing", "sizing"),
     ),
     *mutations(
         "plan/rules/rollout.py",
@@ -72,5 +73,14 @@ ALL = (
         "resources/tuning.py",
         ("the quota leaves room for the log", "(holds - reserve) // 2,", "holds // 2,"),
         ("the log between two snapshots fits beside the quota", "if not spec.sizing.log_reserve:", "if spec:"),
+    ),
+    *mutations(
+        "plan/rules/objects.py",
+        ("claims record the sizing", '"labels": labels, **kept}', '"labels": labels}'),
+    ),
+    *mutations(
+        "observe/pins.py",
+        ("the spec decides on the pin of its version", "{spec.version, *(pin", "{*(pin"),
+        ("a pin that members have given up stays forgotten", " and all(pin.is_set for pin in found)", ""),
     ),
 )

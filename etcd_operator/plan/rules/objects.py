@@ -19,7 +19,14 @@ from etcd_operator.plan.state import act, wait
 from etcd_operator.resources.budget import budget_selector, disruption_budget
 from etcd_operator.resources.claim import member_claim
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER_ID, INSTANCE, member_labels, owner_reference, serving_label
+from etcd_operator.resources.ownership import (
+    CLUSTER_ID,
+    INSTANCE,
+    SIZING,
+    member_labels,
+    owner_reference,
+    serving_label,
+)
 from etcd_operator.resources.quantity import quantity, whole_number
 from etcd_operator.resources.services import client_service, member_service
 
@@ -133,7 +140,10 @@ def _unmarked_claims(state: ClusterState) -> Iterator[Step]:
         for name in state.record.all_members:
             has_started = name in state.record.voters or bootstrap_disabled(state, name)
             if has_started and _is_unmarked(state, name):
-                mark = {"metadata": {"labels": {CLUSTER_ID: hex_id(state.record.cluster_id or 0)}}}
+                labels = {CLUSTER_ID: hex_id(state.record.cluster_id or 0)}
+                sizing = state.spec.sizing
+                kept = {"annotations": {SIZING: sizing.to_annotation()}} if sizing.log_reserve else {}
+                mark = {"metadata": {"labels": labels, **kept}}
                 yield Patch(Kind.CLAIM, state.observed.claims[name].meta, mark, f"{name} has data of this cluster")
 
 

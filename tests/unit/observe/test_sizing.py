@@ -9,8 +9,10 @@ from etcd_operator.api.sizing import Sizing
 from etcd_operator.observe import parse
 from etcd_operator.observe.sizing import with_sizing
 from etcd_operator.record import InPlace, MembershipRecord, Replaced, Restore
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import SIZING, member_labels
 from etcd_operator.resources.tuning import LOG_RESERVE, tuning
-from tests.builders import Stage, an_observation, cluster_json, reporting, with_record, with_spec
+from tests.builders import IDENTITY, Stage, an_observation, cluster_json, having, reporting, with_record, with_spec
 from tests.unit.plan.decide import decide, deletions
 from tests.unit.status.write import status_of
 
@@ -120,3 +122,23 @@ def test_the_size_of_the_database_is_rounded_up(size, rounded):
 def test_the_size_of_the_database_stays_while_no_member_responds():
     silent = replace(saved(STABLE, Sizing(database=2**30)), etcd=an_observation(Stage.STARTED).etcd)
     assert with_sizing(silent).cluster.spec.sizing.database == 2**30
+
+
+def annotated(observed, text):
+    claims = observed.claims.values()
+    return having(observed, *(replace(each, meta=replace(each.meta, annotations={SIZING: text})) for each in claims))
+
+
+@pytest.mark.parametrize("lost", [STABLE, replace(STABLE, pods={}), replace(NEW, claims=STABLE.claims)])
+def test_the_claims_keep_the_sizing_when_the_status_is_lost(lost):
+    claim = STABLE.claims[min(STABLE.claims)]
+    unmarked = having(STABLE, replace(claim, meta=replace(claim.meta, labels=member_labels(IDENTITY, claim.member))))
+    steps = decide(saved(unmarked, Sizing(LOG_RESERVE, 512 * MEBIBYTE))).steps
+    (mark,) = (step.patch["metadata"] for step in steps if step.name == claim.member and step.kind is Kind.CLAIM)
+    recovered = with_sizing(annotated(lost, mark["annotations"][SIZING])).cluster.spec
+    assert (recovered.sizing.log_reserve, tuning(recovered).quota) == (LOG_RESERVE, 256 * MEBIBYTE)
+
+
+@pytest.mark.parametrize("text", ["", "[]", '{"logReserveBytes":null}', '{"logReserveBytes":"much"}'])
+def test_an_invalid_annotation_is_ignored(text):
+    assert quota(annotated(saved(STABLE, RESERVED), text)) == 3840
