@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_operator.resources.pod import users_entries
+from etcd_operator.resources.pod import CONTAINER_ANNOTATIONS, users_entries
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json, PodSettings
@@ -27,8 +27,9 @@ def _required_keys(selector: Json) -> set[str]:
 
 
 def annotations_of(settings: PodSettings) -> dict[str, str]:
-    """Return the user's annotations."""
-    return users_entries(settings.annotations)
+    """Return the user's annotations, except those for a container of members."""
+    entries = users_entries(settings.annotations)
+    return {key: value for key, value in entries.items() if not key.startswith(CONTAINER_ANNOTATIONS)}
 
 
 def node_affinity_of(settings: PodSettings) -> Json:

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from etcd_operator.resources.names import Identity
 
 __all__ = [
+    "CONTAINER_ANNOTATIONS",
     "ETCD_CONTAINER",
     "INITIAL_CLUSTER_VARIABLE",
     "START_CHECK_CONTAINER",
@@ -53,6 +54,12 @@ __all__ = [
 ]
 
 ETCD_CONTAINER, VERSION_CONTAINER, START_CHECK_CONTAINER = "etcd", "etcd-version", "start-check"
+
+CONTAINER_ANNOTATIONS = (
+    "container.apparmor.security.beta.kubernetes.io/",
+    "container.seccomp.security.alpha.kubernetes.io/",
+)
+"""Prefixes of annotations that end with a container's name. The API server may reject them in a Pod without it."""
 
 START_COMMAND = f"{DATA_DIR}/member/start"
 """Prefix of the links to etcd. The start check creates one for each member on its own volume.
@@ -113,6 +120,9 @@ def member_pod(
     """
     body = _body(identity, spec, member, start, start_check)
     body["metadata"]["annotations"][APPLIED_SETTINGS] = applied_settings(spec)
+    for name in {VERSION_CONTAINER, START_CHECK_CONTAINER} - {each["name"] for each in body["spec"]["initContainers"]}:
+        for prefix in CONTAINER_ANNOTATIONS:
+            body["metadata"]["annotations"].pop(prefix + name, None)
     body["spec"] |= placement(identity, spec, leaving)
     return with_start_options(body, spec, start) if isinstance(start, Restart) else body
 

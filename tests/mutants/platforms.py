@@ -54,6 +54,7 @@ ALL = (
     *mutations(
         "resources/from_members.py",
         ("the anti-affinity of members doesn't repel their backups", " if key not in repelled}", "}"),
+        ("backups get no annotation for a container of members", " if not key.startswith(CONTAINER_ANNOTATIONS)", ""),
     ),
     *mutations(
         "plan/stalls.py",
@@ -82,5 +83,13 @@ ALL = (
         "observe/pins.py",
         ("the spec decides on the pin of its version", "{spec.version, *(pin", "{*(pin"),
         ("a pin that members have given up stays forgotten", " and all(pin.is_set for pin in found)", ""),
+    ),
+    *mutations(
+        "resources/pod.py",
+        (
+            "a member gets no annotation for an init container that it lacks",
+            ".pop(prefix + name, None)",
+            ".get(prefix + name)",
+        ),
     ),
 )

@@ -89,3 +89,10 @@ def test_a_restore_pod_is_recreated_for_another_label():
 def test_a_pod_that_works_on_the_disk_of_its_node_requests_it(body, requested):
     (main,) = body["spec"]["containers"]
     assert main["resources"].get("requests", {}).get("ephemeral-storage") == requested
+
+
+@pytest.mark.parametrize("kind", ["apparmor.security.beta", "seccomp.security.alpha"])
+def test_annotations_for_a_container_of_members_are_left_out(kind):
+    pod = {"annotations": {f"container.{kind}.kubernetes.io/etcd": "runtime/default", "proxy": "off"}}
+    for body in (backup(pod), restore(pod=pod)):
+        assert body["metadata"]["annotations"].keys() - {SPEC_HASH} == {"proxy"}

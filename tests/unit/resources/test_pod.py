@@ -305,3 +305,11 @@ def test_the_applied_settings_do_not_depend_on_the_kind_of_start_or_the_start_ch
             assert pod(start=start, start_check=start_check)["metadata"]["annotations"][
                 APPLIED_SETTINGS
             ] == applied_settings(spec())
+
+
+@pytest.mark.parametrize(("start", "absent"), [(FIRST_START, set()), (Restart(), {"start-check"})])
+def test_annotations_for_init_containers_that_the_pod_lacks_are_left_out(start, absent) -> None:
+    prefix, names = "container.apparmor.security.beta.kubernetes.io/", {"etcd", "start-check", "injected"}
+    written = {prefix + name: "runtime/default" for name in (*names, "etcd-version")}
+    found = pod(start=start, pod={"annotations": written})["metadata"]["annotations"]
+    assert found.keys() & written.keys() == {prefix + name for name in names - absent}
