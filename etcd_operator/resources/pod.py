@@ -157,13 +157,15 @@ def _spec(
     has_start_check = isinstance(start, FirstStart) or start.check_volume
     checks = [_start_check(identity, spec, member, start, start_check)] if has_start_check else []
     secrets = (*spec.image.pull_secrets, *start_check.pull_secrets)
+    # etcd's files have the mode 0600. Another user can read them only after the kubelet has opened them to the group.
+    policy = "Always" if "runAsUser" in spec.pod.security_context else "OnRootMismatch"
     return {
         "hostname": member,
         "restartPolicy": "Always",
         "terminationGracePeriodSeconds": 30,
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,  # a Service named "etcd" would add ETCD_* variables to etcd's environment
-        "securityContext": {"fsGroupChangePolicy": "OnRootMismatch", **security_context(spec.pod)},
+        "securityContext": {"fsGroupChangePolicy": policy, **security_context(spec.pod)},
         "imagePullSecrets": [{"name": name} for name in dict.fromkeys(secrets)],
         "initContainers": [*_image_pull(spec, start), *checks],
         "containers": [_etcd(identity, spec, member, start)],

@@ -91,5 +91,6 @@ ALL = (
             ".pop(prefix + name, None)",
             ".get(prefix + name)",
         ),
+        ("another user can read etcd's files", 'policy = "Always" if', 'policy = "OnRootMismatch" if'),
     ),
 )

@@ -313,3 +313,15 @@ def test_annotations_for_init_containers_that_the_pod_lacks_are_left_out(start, 
     written = {prefix + name: "runtime/default" for name in (*names, "etcd-version")}
     found = pod(start=start, pod={"annotations": written})["metadata"]["annotations"]
     assert found.keys() & written.keys() == {prefix + name for name in names - absent}
+
+
+@pytest.mark.parametrize(
+    ("context", "policy"),
+    [
+        ({}, "OnRootMismatch"),
+        ({"runAsUser": 5000}, "Always"),
+        ({"runAsUser": 5000, "fsGroupChangePolicy": "OnRootMismatch"}, "OnRootMismatch"),
+    ],
+)
+def test_the_files_are_opened_to_the_group_if_the_spec_sets_the_user(context, policy) -> None:
+    assert pod(pod={"securityContext": context})["spec"]["securityContext"]["fsGroupChangePolicy"] == policy
