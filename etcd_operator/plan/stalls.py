@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.observation import Unauthorized, Unknown
+from etcd_operator.plan.in_place.phases import PAUSED
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.names import CLIENT_PORT, METRICS_PORT, PEER_PORT
 
@@ -27,6 +28,9 @@ WITH_CAUSE_AFTER = timedelta(minutes=1)
 SLOWEST_COPY = 5 * 2**20
 """Bytes per second. A restore, a learner and a starting member get the time that their data takes at this rate."""
 
+BACKUP_TIMEOUT = timedelta(hours=1)
+"""The default of `backup.timeout`. A restore may wait for the backup of a cluster whose spec is gone."""
+
 _NO_WAIT = frozenset({Action.STABLE, Action.PAUSED, Action.HIBERNATED, Action.WAIT_FOR_NODE})
 """The user wants these, or their message says when they end."""
 
@@ -43,6 +47,8 @@ def with_stall(observed: Observation, plan: Plan) -> Plan:
     """Return `plan`, blocked if it has waited too long. Beside another blocker, only if there is more to say."""
     if plan.steps or plan.record != observed.cluster.record or plan.action in _NO_WAIT:
         return plan
+    if plan.action is Action.PREPARE_RESTORE and (run := plan.record.in_place) and run.progress == PAUSED:
+        return plan
     since = unchanged_since(observed.cluster.status.get("plan", {}), plan, observed.at)
     causes = [*_finalizers(observed), *_unreachable(observed)]
     if (plan.blocked and not causes) or observed.at - since < (WITH_CAUSE_AFTER if causes else _usual(observed, plan)):
@@ -57,6 +63,9 @@ def _usual(observed: Observation, plan: Plan) -> timedelta:
     spec = observed.cluster.spec
     if plan.action in {Action.WAIT_FOR_BACKUP, Action.WAIT_FOR_MAINTENANCE} and spec.backup is not None:
         return STALLED_AFTER + spec.backup.timeout
+    running = () if isinstance(observed.running_backups, Unknown) else observed.running_backups
+    if any(backup.path in plan.message for backup in running):
+        return STALLED_AFTER + max(BACKUP_TIMEOUT, spec.backup.timeout if spec.backup else BACKUP_TIMEOUT)
     return STALLED_AFTER + timedelta(seconds=max(spec.sizing.database, plan.record.restored_bytes) / SLOWEST_COPY)
 
 

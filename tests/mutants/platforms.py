@@ -61,6 +61,9 @@ ALL = (
         ("a cluster at rest is not stalled", " or plan.action in _NO_WAIT", ""),
         ("the time of a wait starts again with its message", "if same and ", "if "),
         ("a blocker with its own reason is not also a stall", "(plan.blocked and not causes) or ", ""),
+        ("a paused EtcdRestore is not stalled", "run.progress == PAUSED", "not run"),
+        ("a paused EtcdRestore hides no other stall", "plan.action is Action.PREPARE_RESTORE and ", ""),
+        ("a restore gives a running backup its time", "backup.path in plan.message for", "not backup for"),
     ),
     *mutations(
         "act/admission.py",

@@ -40,6 +40,9 @@ if TYPE_CHECKING:
 
     Manage = Callable[[ClusterState], Plan]
 
+PAUSED = "paused"
+"""The progress of a restore that only waits for the user."""
+
 REPLACED_KEPT = 16
 """How many replaced clusters the record lists."""
 
@@ -147,7 +150,7 @@ class _Moment:
         if spec.paused:
             words = "paused: set paused to false to stop the members and replace their data"
             waits = replace(plan or Plan(Action.PREPARE_RESTORE, "", self.new), message=words)
-            return self._beside_old(waits, "paused")
+            return self._beside_old(waits, PAUSED)
         if blocker := fence_blocker(self.state, request):
             return self.held(blocker.reason, blocker.message)
         words = f"stopping all members for EtcdRestore {self.run.name}"

@@ -21,6 +21,8 @@ from tests.builders import (
     with_status,
 )
 from tests.unit.plan.decide import block_reasons, decide
+from tests.unit.plan.in_place import PATH, PREPARED, in_phase
+from tests.unit.plan.test_running_backups import RUNNING, new
 from tests.unit.status.write import condition, status_of
 
 A, B, C = MEMBERS[:3]
@@ -93,3 +95,21 @@ def test_a_large_database_gets_more_time():
 @pytest.mark.parametrize("observed", [STABLE, with_spec(UNREACHABLE, paused=True), with_spec(STABLE, version="3.7.99")])
 def test_rest_and_blockers_with_their_own_reason_are_no_stall(observed):
     assert block_reasons(decide(later(observed, 3600))) == block_reasons(decide(observed))
+
+
+def settled(observed):
+    """Return `observed` with the record that its plan saves."""
+    return replace(observed, cluster=replace(observed.cluster, record=decide(observed).record))
+
+
+def test_a_paused_restore_is_no_stall_and_hides_none():
+    assert stall(later(settled(in_phase(STABLE, "Preparing", PREPARED, paused=True)), 86400)) is None
+    assert stall(later(settled(in_phase(leaving(), "Preparing", PREPARED, paused=True)), 86400))
+
+
+@pytest.mark.parametrize(
+    "observed", [new(RUNNING), replace(in_phase(STABLE, "Preparing"), running_backups=(replace(RUNNING, path=PATH),))]
+)
+def test_a_restore_waits_for_a_running_backup_as_long_as_that_may_take(observed):
+    assert stall(later(settled(observed), 3719)) is None
+    assert "is still running" in stall(later(settled(observed), 3720))
