@@ -111,9 +111,13 @@ spec:
                   fieldPath: .storage.size
                   message: >-
                     this is less than etcd needs for its log and the smallest database: use 1Gi or more
-                # Only for new clusters. Existing ones stay editable, and get the warning VolumeTooSmall.
+                # Only for new clusters. Existing ones, and those that are created again after a disaster, get the warning
+                # VolumeTooSmall.
                 - rule: >-
-                    oldSelf.hasValue() || !isQuantity(string(self.storage.size)) || string(self.etcd.quota) != 'auto' ||
+                    oldSelf.hasValue() ||
+                    has(self.bootstrap) && (has(self.bootstrap.restore) ||
+                    has(self.bootstrap.replaces) && size(self.bootstrap.replaces) > 0) ||
+                    !isQuantity(string(self.storage.size)) || string(self.etcd.quota) != 'auto' ||
                     quantity(string(self.storage.size)).isLessThan(quantity('32Mi')) ||
                     !quantity(string(self.storage.size)).isLessThan(quantity('1Gi'))
                   optionalOldSelf: true
@@ -121,7 +125,10 @@ spec:
                   message: >-
                     etcd's log alone takes up to 512Mi, and a member crashes when its volume is full: use 1Gi or more
                 - rule: >-
-                    oldSelf.hasValue() || !isQuantity(string(self.storage.size)) || !isQuantity(string(self.etcd.quota)) ||
+                    oldSelf.hasValue() ||
+                    has(self.bootstrap) && (has(self.bootstrap.restore) ||
+                    has(self.bootstrap.replaces) && size(self.bootstrap.replaces) > 0) ||
+                    !isQuantity(string(self.storage.size)) || !isQuantity(string(self.etcd.quota)) ||
                     !quantity(string(self.storage.size)).isGreaterThan(quantity(string(self.etcd.quota))) ||
                     !quantity(string(self.storage.size)).sub(quantity(string(self.etcd.quota))).isLessThan(quantity('768Mi'))
                   optionalOldSelf: true
