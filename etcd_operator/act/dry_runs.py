@@ -11,7 +11,7 @@ from etcd_operator.act.resource_quota import fits_instead_of
 from etcd_operator.kube.errors import AlreadyExists, Refused
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Collection
 
     from etcd_operator.kube.port import Json, Kube
     from etcd_operator.observation import Pod
@@ -30,16 +30,17 @@ class DryRuns:
     timer: Callable[[], float] = time.monotonic
     _slow: tuple[Json, float] | None = None
 
-    async def allow_stop(self, kube: Kube, namespace: str, old: Pod, successor: Json) -> bool:
+    async def allow_stop(self, kube: Kube, namespace: str, old: Pod, successor: Json, chosen: Collection[str]) -> bool:
         """Return whether `old` may stop now; False if the cluster must be observed first.
 
-        Raises Refused if Kubernetes wouldn't admit `successor`, and another KubeError if that is unknown.
+        Raises Refused if Kubernetes wouldn't admit `successor`, and another KubeError if that is unknown. `chosen` are
+        the fields of `spec.pod.securityContext`.
         """
         started = self.timer()
         if self._slow is not None and self._slow[0] == successor and started - self._slow[1] < SLOW_RESULT_LASTS:
             return True
         try:
-            await create_pod(kube, namespace, successor, dry_run=True)
+            await create_pod(kube, namespace, successor, chosen, dry_run=True)
         except AlreadyExists:
             pass
         except Refused as refusal:

@@ -17,6 +17,8 @@ from etcd_operator.resources.names import Identity
 from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY, secret
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from etcd_operator.act.membership import MembershipExecutor
     from etcd_operator.api.cluster import Json
     from etcd_operator.kube.port import Kube
@@ -35,14 +37,15 @@ class Executor:
 
     async def execute(self, step: Create | Patch | Delete | CreateCA | KeepCA | WriteSecret | EtcdStep) -> None:
         """Carry out `step`. Raises KubeError, and whatever `MembershipExecutor` raises."""
+        chosen = self.observed.cluster.spec.pod.security_context
         match step:
             case Patch() | Delete() if step.successor is not None:
                 if await self.dry_runs.allow_stop(
-                    self.kube, self._namespace, self.observed.pods[step.name], step.successor
+                    self.kube, self._namespace, self.observed.pods[step.name], step.successor, chosen
                 ):
                     await change_object(self.kube, self._namespace, step)
             case Create() | Patch() | Delete():
-                await change_object(self.kube, self._namespace, step)
+                await change_object(self.kube, self._namespace, step, chosen)
             case CreateCA():
                 await self._create_ca(step)
             case KeepCA():
@@ -110,13 +113,16 @@ class Executor:
         return self.observed.secrets[name].data[key]
 
 
-async def change_object(kube: Kube, namespace: str, step: Step) -> None:
-    """Carry out a step that creates, changes or deletes one object. Raises KubeError."""
+async def change_object(kube: Kube, namespace: str, step: Step, chosen: Collection[str] = ()) -> None:
+    """Carry out a step that creates, changes or deletes one object. Raises KubeError.
+
+    `chosen` are the fields of `spec.pod.securityContext`, which a Pod or Job keeps.
+    """
     match step:
         case Create(kind=Kind.POD):
-            await create_pod(kube, namespace, step.body)
+            await create_pod(kube, namespace, step.body, chosen)
         case Create(kind=Kind.JOB):
-            await create_job(kube, namespace, step.body)
+            await create_job(kube, namespace, step.body, chosen)
         case Create():
             await kube.create(step.kind, namespace, step.body)
         case Patch():

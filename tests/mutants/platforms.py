@@ -69,7 +69,7 @@ ALL = (
         "act/admission.py",
         (
             "a Pod has no user only if a dry run shows that it gets one",
-            "if not has_user(admitted):",
+            "if not has_ids(admitted):",
             "if not admitted:",
         ),
     ),
@@ -95,5 +95,10 @@ ALL = (
             ".get(prefix + name)",
         ),
         ("another user can read etcd's files", 'policy = "Always" if', 'policy = "OnRootMismatch" if'),
+    ),
+    *mutations(
+        "resources/security.py",
+        ("an ID of the spec is never dropped", " or name in chosen}", " or value != USER}"),
+        ("a dropped fsGroup needs a replacement", ' and "fsGroup" in spec.get("securityContext", {})', ""),
     ),
 )

@@ -63,7 +63,8 @@ class BackupReconciler(Reconciler["BackupObservation"]):
 
     async def execute(self, observed: BackupObservation, step: Step) -> None:
         """See `Reconciler.execute`."""
-        await change_object(self.kube, observed.namespace, step)
+        chosen = () if observed.cluster is None else observed.cluster.spec.pod.security_context
+        await change_object(self.kube, observed.namespace, step, chosen)
 
 
 def _notes(old: Json, new: Json) -> list[Note]:
