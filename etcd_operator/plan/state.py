@@ -7,16 +7,17 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from etcd_operator.etcd.versions import knows_flag, parse_version
+from etcd_operator.etcd.versions import knows_flag, parse_version, running_version
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.model import Plan
 from etcd_operator.resources.names import SUFFIX_ALPHABET, SUFFIX_LENGTH, Identity, member_name, member_of, peer_url
 from etcd_operator.resources.pod import tag
-from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since, made_of, pin_of
+from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since, made_of, pin_of, repository_of
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import ClusterSpec
     from etcd_operator.api.conditions import Action
+    from etcd_operator.api.pin import Pin
     from etcd_operator.etcd.client import Member, MemberList, Status
     from etcd_operator.observation import Observation, Pod
     from etcd_operator.plan.model import Step
@@ -74,20 +75,45 @@ class ClusterState:
         spec, record = self.observed.cluster.spec, self.record
         if record.target_version is None or (record.target_version == spec.version and not record.force_snapshots):
             return spec
-        version = parse_version(record.target_version)
-        known = {name: value for name, value in spec.etcd.extra_args.items() if knows_flag(version, name)}
-        etcd = replace(spec.etcd, extra_args=known)
-        return replace(
-            spec,
-            version=record.target_version,
-            etcd=replace(etcd, snapshot_count=1) if record.force_snapshots else etcd,
-        )
+        spec = _with_version(spec, record.target_version)
+        return replace(spec, etcd=replace(spec.etcd, snapshot_count=1)) if record.force_snapshots else spec
 
     def spec_of(self, member: str) -> ClusterSpec:
-        """Return `spec` with the size of the volume that the member has or will get."""
+        """Return `spec` with the size of the volume that the member has or will get, and with a safe image."""
         claim = self.observed.claims.get(member)
         holds = None if claim is None else claim.capacity or claim.size
-        return replace(self.spec, storage=replace(self.spec.storage, volume_bytes=holds))
+        return replace(self._with_safe_image(member), storage=replace(self.spec.storage, volume_bytes=holds))
+
+    @cached_property
+    def wrong_pins(self) -> dict[str, Pin]:
+        """The pins of members that report another version than their Pod was created for. This needs no quorum."""
+        return {
+            name: pin
+            for name, view in self.observed.etcd.views.items()
+            if (pin := pin_of(self._applied_settings(name))).is_set
+            and not isinstance(view.status, Unknown)
+            and str(running_version(view.status.version)) != pin.version
+        }
+
+    def _with_safe_image(self, member: str) -> ClusterSpec:
+        """Return `spec`. If another member has shown that its image is wrong, it has the image of a correct Pod.
+
+        That is the member's own Pod, or else one that responds. Without any, it is the default tag of the version.
+        """
+        spec, views = self.spec, self.observed.etcd.views
+        if not spec.pin.is_set or spec.pin not in self.wrong_pins.values() or member in self.wrong_pins:
+            return spec
+        responding = sorted(name for name, view in views.items() if not isinstance(view.status, Unknown))
+        for annotation in map(self._applied_settings, (member, *responding, *sorted(self.observed.pods))):
+            pin = pin_of(annotation)
+            if pin.version in self.record.versions and pin not in self.wrong_pins.values():
+                image = replace(spec.image, repository=repository_of(annotation) or spec.image.repository)
+                return replace(_with_version(spec, pin.version), image=image, pins=(pin,))
+        return replace(spec, pins=())
+
+    def _applied_settings(self, member: str) -> str:
+        pod = self.observed.pods.get(member)
+        return "" if pod is None else pod.meta.annotations.get(APPLIED_SETTINGS, "")
 
     def changed_settings(self, pod: Pod) -> tuple[str, ...]:
         """Return the settings that have changed since the Pod was created, in the spec or on the Pod itself.
@@ -167,6 +193,13 @@ class ClusterState:
             *observed.kept_claims,
             *self.takeover.names,
         }
+
+
+def _with_version(spec: ClusterSpec, wanted: str) -> ClusterSpec:
+    """Return `spec` with another version, and without the flags that this doesn't know."""
+    version = parse_version(wanted)
+    known = {name: value for name, value in spec.etcd.extra_args.items() if knows_flag(version, name)}
+    return replace(spec, version=wanted, etcd=replace(spec.etcd, extra_args=known))
 
 
 def _suffix(entropy: bytes, turn: int) -> str:

@@ -59,6 +59,11 @@ def pin_of(annotation: str) -> Pin:
     return Pin(made_of(annotation) or "", settings.get("image.tag"), settings.get("image.digest"))
 
 
+def repository_of(annotation: str) -> str | None:
+    """Return the repository of the image of the Pod with this annotation, or None if it is missing."""
+    return _read(annotation).get("image.repository")
+
+
 def _defaults(spec: ClusterSpec) -> Json:
     """Return the settings of a manifest that sets nothing but the version, the image's name and the volume.
 

@@ -45,7 +45,11 @@ ALL = (
     ),
     *mutations(
         "plan/facts/images.py",
-        ("an image with another version than its Pod is noticed", "!= pin.version:", "is None:"),
+        (
+            "an image with another version than its Pod is noticed",
+            "state.wrong_pins.get(name)",
+            "state.wrong_pins.get('')",
+        ),
     ),
     *mutations(
         "plan/facts/restarts.py",
@@ -100,5 +104,18 @@ ALL = (
         "resources/security.py",
         ("an ID of the spec is never dropped", " or name in chosen}", " or value != USER}"),
         ("a dropped fsGroup needs a replacement", ' and "fsGroup" in spec.get("securityContext", {})', ""),
+    ),
+    *mutations(
+        "plan/state.py",
+        ("the version that a member reports is compared with its pin", "!= pin.version", "is None"),
+        (
+            "an evicted member doesn't get an image that is known to be wrong",
+            "replace(self._with_safe_image(member),",
+            "replace(self.spec,",
+        ),
+        ("a wrong image is never taken from another Pod", " and pin not in self.wrong_pins.values():", ":"),
+        ("without a correct Pod the wrong pin is left out", "return replace(spec, pins=())", "return spec"),
+        ("the member with the wrong image keeps showing it", " or member in self.wrong_pins", ""),
+        ("a corrected image is used", " or spec.pin not in self.wrong_pins.values()", " or not self.wrong_pins"),
     ),
 )

@@ -5,9 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import BlockReason
-from etcd_operator.etcd.versions import running_version
 from etcd_operator.plan.model import Blocker
-from etcd_operator.resources.settings import APPLIED_SETTINGS, pin_of
 
 if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState, Membership
@@ -20,9 +18,7 @@ def wrong_images(state: ClusterState, membership: Membership) -> dict[str, Block
     """
     found: dict[str, Blocker] = {}
     for name, status in sorted(membership.statuses.items()):
-        pod = state.observed.pods.get(name)
-        pin = pin_of("" if pod is None else pod.meta.annotations.get(APPLIED_SETTINGS, ""))
-        if pin.is_set and str(running_version(status.version)) != pin.version:
+        if pin := state.wrong_pins.get(name):
             message = (
                 f"the image of {name} has etcd {status.version}, so no other member restarts: set image.tag and "
                 f"image.digest to an image of {pin.version}, or remove them"

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_operator.api.conditions import BlockReason
+from etcd_operator.observation import Unknown
 from etcd_operator.observe import parse
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.pod import image
@@ -16,7 +17,9 @@ from tests.builders import (
     an_observation,
     cluster_json,
     having,
+    not_responding,
     reporting,
+    with_record,
     with_spec,
     without,
 )
@@ -76,3 +79,48 @@ def test_no_other_member_restarts_if_the_image_has_another_version():
     assert steps_of(decide(wrong)) == set()
     assert block_reasons(decide(wrong)) == [BlockReason.VERSION_REJECTED]
     assert steps_of(decide(with_spec(wrong, image={"digest": NEW}))) == {f"patch Pod {C}"}
+
+
+def with_wrong_image(before, **changes):
+    """Return `before` after C has restarted with the digest NEW, which has another etcd."""
+    changed = with_spec(before, **{"image": {"digest": NEW}, **changes})
+    changed = with_record(changed, target_version=changed.cluster.spec.version, previous_version="3.6.16")
+    return reporting(having(changed, a_pod(C, spec=changed.cluster.spec, voter=True)), C, version="3.7.9")
+
+
+def evicted(observed, *members):
+    return without(not_responding(observed, *members), Kind.POD, *members)
+
+
+def next_image(observed, member):
+    return created_body(decide(observed), "Pod", member)["spec"]["containers"][0]["image"]
+
+
+RUNNING = an_observation(spec=a_spec(replicas=3, image={"digest": OLD}))
+
+
+@pytest.mark.parametrize("before", [STABLE, RUNNING])
+@pytest.mark.parametrize(
+    "changes", [{}, {"version": "3.6.17"}, {"image": {"repository": "example.com/etcd", "digest": NEW}}]
+)
+def test_an_evicted_member_gets_the_last_correct_image_and_keeps_it(before, changes):
+    wrong = evicted(with_wrong_image(before, **changes), A)
+    assert next_image(wrong, A) == image(before.cluster.spec)
+    starting = having(wrong, a_pod(A, spec=cluster_state(wrong).spec_of(A), running=False))
+    assert f"delete Pod {A}" not in steps_of(decide(starting))
+
+
+def test_without_a_correct_pod_or_a_quorum_members_get_the_default_tag():
+    wrong = evicted(with_wrong_image(RUNNING), A, B)
+    wrong = replace(wrong, etcd=replace(wrong.etcd, members=Unknown("no quorum")))
+    assert next_image(wrong, A).endswith(":v3.6.16")
+
+
+def test_the_member_with_the_wrong_image_keeps_it():
+    wrong = with_wrong_image(RUNNING)
+    assert cluster_state(wrong).changed_settings(wrong.pods[C]) == ()
+
+
+def test_an_evicted_member_gets_a_corrected_image():
+    corrected = with_spec(with_wrong_image(RUNNING), image={"tag": "fips"})
+    assert next_image(evicted(corrected, A), A).endswith(":fips")
