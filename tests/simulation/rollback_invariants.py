@@ -2,7 +2,7 @@
 
 | rule | what must be true |
 | --- | --- |
-| B1 | DataRolledBack is true only if volumes were put back |
+| B1 | DataRolledBack is true only if volumes were put back, or Kubernetes was, and a voter lacks the newest write |
 | B2 | until a user decides, no member with the old data gets traffic, and the status isn't green |
 | B3 | until a user decides, etcd's members don't change, and no claim is deleted |
 | B4 | no claim with the lost writes is ever deleted |
@@ -27,7 +27,7 @@ def check_call(world, call):
     match call.verb, call.kind:
         case Verb.PATCH, Kind.CLUSTER:
             said = {each["type"]: each["status"] for each in call.body["status"].get("conditions", ())}
-            is_true = said.get("DataRolledBack") != "True" or bool(world.lineage.put_back)
+            is_true = said.get("DataRolledBack") != "True" or bool(world.lineage.put_back) or _was_rewound(world)
             require(world, is_true, "B1: reports a rollback that didn't happen")
             is_green = said.get("Available") == "True" and not world.stale_kinds
             require(world, not (is_green and _is_undecided(world)), "B2: Available with old data")
@@ -46,3 +46,10 @@ def _is_undecided(world):
         return False
     leads = any(leader.member in world.lineage.put_back for leader in world.etcd.leaders)
     return leads and ACCEPT_ROLLBACK not in world.cluster["metadata"].get("annotations", {})
+
+
+def _was_rewound(world):
+    """Return whether a restore ran again on a new volume, because its claim was put back to before it was bound."""
+    claims = (world.server.find(Kind.CLAIM, NAMESPACE, name) for name in world.record.voters)
+    stored = (world.etcd.stored.get(claim["metadata"]["uid"]) for claim in claims if claim is not None)
+    return world.lineage.rewound and any(data and world.lineage.newest_write not in writes_in(data) for data in stored)

@@ -94,4 +94,8 @@ def test_each_scenario_has_the_intended_goals() -> None:
         "fetch": (Goal("get_ratio", "≥", 1.0), Goal("save_ratio", "≥", 2)),
         "backup-under-load": (Goal("failed_writes", "≤", 0),),
         "backup-slow-store": (Goal("seconds", "≤", 60), Goal("growth_mib", "≤", 100), Goal("failed_writes", "≤", 0)),
+        "defragment": (Goal("gap_ratio", "≤", 0.2), Goal("failed_writes", "≤", 0)),
+        "defragment-large": (Goal("gap_ratio", "≤", 0.2), Goal("failed_writes", "≤", 0)),
+        "nospace": (Goal("ratio", "≤", 2.5),),
+        "corrupt": (),
     }
