@@ -36,6 +36,11 @@ def _each(metric: str) -> str:
     return f"max by (namespace, cluster) ({_OF}_{metric}{{{_ALL}}})"
 
 
+def _or_zero(metric: str) -> str:
+    """Return the query for a series of one cluster that is absent until the operator has done some maintenance."""
+    return f"max({_OF}_{metric}{{{_ONE}}}) or vector(0)"
+
+
 def _rate(metric: str, selector: str = _MEMBERS, *, by: str = "pod") -> str:
     return f"sum by ({by}) (rate({metric}{{{selector}}}[$__rate_interval]))"
 
@@ -80,6 +85,9 @@ CLUSTER = Board("etcd-cluster", "etcd: cluster", ("namespace", "cluster"), (
     Panel("Round trip to peers, p99", _p99("etcd_network_peer_round_trip_time_seconds"), _POD, "s"),
     Panel("Database file", f"etcd_mvcc_db_total_size_in_bytes{{{_MEMBERS}}}", _POD, "bytes"),
     Panel("Database in use", f"etcd_mvcc_db_total_size_in_use_in_bytes{{{_MEMBERS}}}", _POD, "bytes"),
+    Panel("Freed by the last defragmentation", _or_zero("defragmentation_freed_bytes"), "all members", "bytes"),
+    Panel("Repairs of NOSPACE in a day", _or_zero("no_space_repairs"), "repairs"),
+    Panel("Differences found in hashes", _or_zero("data_differs"), "1 if they differ"),
     Panel("Keys", f"etcd_debugging_mvcc_keys_total{{{_MEMBERS}}}", _POD),
     Panel("Sent to clients", _rate("etcd_network_client_grpc_sent_bytes_total"), _POD, "Bps"),
     Panel("CPU cores", _rate("process_cpu_seconds_total"), _POD),

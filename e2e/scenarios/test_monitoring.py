@@ -117,7 +117,8 @@ def test_later_clusters_are_found_and_their_faults_reported(shop, kube):
     namespace = shop.orders.namespace
     config = shop.stack.prometheus().api("status/config")
     Store(kube, namespace, "wrong").offer(namespace, s3={"bucket": "none", "endpoint": "http://s3:8333"})
-    full = EtcdCluster(kube, namespace, "full").apply(replicas=1, etcd={"quota": "16Mi"}, storage={"size": "148Mi"})
+    small = {"storage": {"size": "148Mi"}, "bootstrap": {"replaces": ["none"]}}  # or else the size is rejected
+    full = EtcdCluster(kube, namespace, "full").apply(replicas=1, etcd={"quota": "16Mi"}, **small)
     failing = EtcdCluster(kube, namespace, "failing")
     failing.apply(replicas=1, backup={"storeName": "wrong", "timeout": "20s"})  # ends the retries
     untested = EtcdCluster(kube, namespace, "untested").apply(replicas=1, backup={"storeName": "prod"})

@@ -160,6 +160,28 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has raised {{ $labels.alarm }} and rejects writes."
+      # A repair takes less time than this. A backup also finds differences, without spec.maintenance.
+      - alert: EtcdDataDiffers
+        expr: |
+          max by (namespace, cluster) (
+            etcd_operator_cluster_data_differs == 1 or etcd_operator_cluster_warning{reason="MemberDataDiffers"} == 1
+          )
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The members of {{ $labels.namespace }}/{{ $labels.cluster }} have different data."
+      - alert: EtcdDamagedMemberReplaced
+        expr: time() - max by (namespace, cluster) (etcd_operator_cluster_damaged_member_timestamp_seconds) < 86400
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "A member of {{ $labels.namespace }}/{{ $labels.cluster }} had damaged data and was replaced."
+      - alert: EtcdRunsFullRepeatedly
+        expr: max by (namespace, cluster) (etcd_operator_cluster_no_space_repairs) >= 2
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has reached its quota {{ $value }} times in a day."
       - alert: EtcdDataRolledBack
         expr: max by (namespace, cluster) (etcd_operator_cluster_data_rolled_back) == 1
         for: 0m

@@ -153,6 +153,13 @@ CASES = [
 
     Case("EtcdAlarm", "NOSPACE", {of("alarm", alarm="NOSPACE"): 1}, 1, ORDERS | {"alarm": "NOSPACE"}),
     Case("EtcdAlarm", "a restore clears it", {of("alarm", alarm="NOSPACE"): "0 1 0x60"}),
+    Case("EtcdDataDiffers", "no majority has one hash", {of("data_differs"): 1}, 10),
+    Case("EtcdDataDiffers", "a backup finds it", {of("warning", reason="MemberDataDiffers"): 1}, 10),
+    Case("EtcdDataDiffers", "the operator repairs it", {of("data_differs"): "0 1x3 0x60"}),
+    Case("EtcdDamagedMemberReplaced", "just now", {of("damaged_member_timestamp_seconds"): "_x3 180x60"}, 3),
+    Case("EtcdDamagedMemberReplaced", "two days ago", {of("damaged_member_timestamp_seconds"): -2 * 86400}),
+    Case("EtcdRunsFullRepeatedly", "the second repair", {of("no_space_repairs"): "1x2 2x60"}, 3),
+    Case("EtcdRunsFullRepeatedly", "one repair", {of("no_space_repairs"): 1}),
     Case("EtcdDataRolledBack", "the operator reports it", {of("data_rolled_back"): "0x2 1x60"}, 3),
     Case("EtcdDataRolledBack", "a lost quorum", NO_QUORUM),
     Case("EtcdCertificateExpiry", "20 days are left", {EXPIRY: 20 * 86400}, 15, ORDERS | {"certificate": "peer"}),
