@@ -37,7 +37,7 @@ alerts:
   disabled: []
   # How long a problem must last before its alert fires, such as {EtcdMemberDown: 10m}.
   for: {}
-  # More labels for all alerts.
+  # More labels for all alerts. Those that they set themselves, such as `cluster`, are rejected.
   labels: {}
   # Where on-call can read docs/runbooks/Alerts.md. Each alert links to its section.
   runbookUrl: docs/runbooks/Alerts.md

@@ -29,9 +29,12 @@
     {{- fail (printf "%s.for.%s is %q. Write a duration such as 90s, 10m or 2h." $.path $name (toString $wait)) -}}
   {{- end -}}
 {{- end -}}
+{{- $own := list "alertname" "severity" "namespace" "cluster" "pod" "reason" "alarm" "certificate" "job" "instance" -}}
 {{- range $name, $_ := .alerts.labels -}}
-  {{- if or (eq $name "severity") (not (regexMatch "^[a-zA-Z_][a-zA-Z0-9_]*$" $name)) -}}
-    {{- fail (printf "%s.labels has %q. Write a name of letters, digits and _, other than severity." $.path $name) -}}
+  {{- if has $name $own -}}
+    {{- fail (printf "%s.labels has %q, which the alerts set themselves. Write another name than %s." $.path $name (join ", " $own)) -}}
+  {{- else if not (regexMatch "^[a-zA-Z_][a-zA-Z0-9_]*$" $name) -}}
+    {{- fail (printf "%s.labels has %q. Write a name of letters, digits and _." $.path $name) -}}
   {{- end -}}
 {{- end -}}
 {{- toYaml $groups -}}

@@ -132,6 +132,19 @@ def test_alerts_can_be_disabled_delayed_and_labelled(stack):
     assert found["EtcdQuorumLost"]["annotations"]["runbook_url"] == "https://wiki.example.com/etcd#etcdquorumlost"
 
 
+@pytest.mark.parametrize(
+    "name", ["alertname", "severity", "namespace", "cluster", "pod", "reason", "alarm", "certificate", "job", "instance"]
+)
+def test_a_label_that_identifies_alerts_is_rejected(stack, name):
+    with pytest.raises(FailedError, match=f'alerts.labels has "{name}", which the alerts set themselves'):
+        stack(alerts={"labels": {name: "prod"}})
+
+
+def test_the_operators_chart_rejects_such_a_label_too(helm):
+    with pytest.raises(FailedError, match=re.escape('monitoring.alerts.labels has "cluster"')):
+        helm.template("--set", "monitoring.enabled=true,monitoring.alerts.labels.cluster=prod")
+
+
 def test_grafana_has_a_data_source_for_each_shard(stack):
     objects = stack(grafana={"enabled": True}, prometheus={"shards": 2})
     sources = yaml.safe_load(objects["ConfigMap/team-grafana"]["data"]["datasources.yaml"])["datasources"]
