@@ -55,6 +55,8 @@ metadata:
 spec:
   podSelector:
     matchLabels: {{ toJson .selector }}
+    matchExpressions:
+      - {key: app.kubernetes.io/managed-by, operator: NotIn, values: [etcd-operator]}
   policyTypes: [Ingress]
   ingress:
     - from: [{{ include "stack.peer" (list $.Release.Namespace $prometheus) }}]

@@ -8,6 +8,8 @@ import yaml
 
 from deploy.render import ROOT, STACK
 from e2e.support.stack import alert_names
+from etcd_operator.resources.ownership import CLUSTER, cluster_labels
+from tests.builders import IDENTITY
 from tests.integration.deploy.helm import FailedError, one
 
 API = {"name": "api", "port": 9100, "selector": {"app": "api"}}
@@ -99,9 +101,18 @@ def test_an_exporter_gets_a_job_and_both_rules_of_a_network_policy(stack):
     assert (api["ports"], web["ports"], machines) == ([{"port": 9100}], [{"port": "http"}], {"ports": [{"port": 9101}]})
     assert api["to"][0]["namespaceSelector"] == {"matchLabels": {"kubernetes.io/metadata.name": "bank"}}
     ingress = objects["bank/NetworkPolicy/shop.team-exporter-api"]["spec"]
-    assert ingress["podSelector"] == api["to"][0]["podSelector"] == {"matchLabels": API["selector"]}
+    assert ingress["podSelector"]["matchLabels"] == api["to"][0]["podSelector"]["matchLabels"] == API["selector"]
     assert ingress["ingress"][0]["ports"] == api["ports"]
     assert len([key for key in objects if "NetworkPolicy" in key]) == 3, "no policy may select members"
+
+
+def test_the_policy_of_an_exporter_leaves_out_members_that_its_selector_matches(stack):
+    selector = {CLUSTER: IDENTITY.name}
+    objects = stack(exporters=[{**API, "selector": selector}], networkPolicy={"ingress": True})
+    (term,) = objects["NetworkPolicy/shop.team-exporter-api"]["spec"]["podSelector"]["matchExpressions"]
+    assert term["operator"] == "NotIn"
+    assert cluster_labels(IDENTITY)[term["key"]] in term["values"]
+    assert (selector | {"app.kubernetes.io/managed-by": "Helm"}).get(term["key"]) not in term["values"]
 
 
 def test_no_network_policy_isolates_a_pod_unasked(stack):
