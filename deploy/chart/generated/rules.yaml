@@ -3,6 +3,9 @@
 # The jobs EtcdCluster (members) and EtcdOperator are set in members.yaml and _shared.tpl. Each alert has a section in
 # docs/runbooks/Alerts.md, and the charts add its address. Alerts aggregate the operator's Pod away, so that they keep
 # their identity when another replica takes over.
+#
+# Rules select aggregates with prometheus="", which are those recorded here. The copies that a global Prometheus gets
+# from teams have that label.
 groups:
   # Federation and remote write send these. Each has one series for a cluster.
   - name: etcd-aggregates
@@ -30,7 +33,8 @@ groups:
       - record: etcd_cluster:failure_tolerance:min
         expr: |
           min by (namespace, cluster) (etcd_operator_cluster_failure_tolerance)
-          or etcd_cluster:voters_with_leader:count - floor(etcd_cluster:voters:count / 2) - 1
+          or etcd_cluster:voters_with_leader:count{prometheus=""}
+            - floor(etcd_cluster:voters:count{prometheus=""} / 2) - 1
       - record: etcd_cluster:database_size_bytes:max
         expr: max by (namespace, cluster) (etcd_mvcc_db_total_size_in_bytes{job="EtcdCluster"})
       - record: etcd_cluster:quota_used:ratio
@@ -60,10 +64,11 @@ groups:
             or max by (namespace, cluster) (etcd_server_has_leader{job="EtcdCluster"}) == 0
             or (
               max by (namespace, cluster) (up{job="EtcdCluster"}) == 0
-              unless on (namespace, cluster) etcd_cluster:phase:max{phase=~"Running|Degraded"}
+              unless on (namespace, cluster) etcd_cluster:phase:max{prometheus="", phase=~"Running|Degraded"}
             )
           )
-          unless on (namespace, cluster) etcd_cluster:phase:max{phase=~"Creating|Restoring|Hibernated|Deleting"}
+          unless on (namespace, cluster)
+            etcd_cluster:phase:max{prometheus="", phase=~"Creating|Restoring|Hibernated|Deleting"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -71,9 +76,9 @@ groups:
       # A cluster of one member never has a failure tolerance.
       - alert: EtcdNoFailureTolerance
         expr: |
-          etcd_cluster:failure_tolerance:min == 0
-          and on (namespace, cluster) etcd_cluster:voters:count > 1
-          unless on (namespace, cluster) etcd_cluster:phase:max{phase=~"Creating|Restoring"}
+          etcd_cluster:failure_tolerance:min{prometheus=""} == 0
+          and on (namespace, cluster) etcd_cluster:voters:count{prometheus=""} > 1
+          unless on (namespace, cluster) etcd_cluster:phase:max{prometheus="", phase=~"Creating|Restoring"}
         for: 15m
         labels: {severity: critical}
         annotations:
@@ -85,9 +90,10 @@ groups:
           (
             max by (namespace, cluster, pod) (up{job="EtcdCluster"}) == 0
             or max by (namespace, cluster, pod) (etcd_server_has_leader{job="EtcdCluster"}) == 0
-            or etcd_cluster:voters:count > count by (namespace, cluster) (up{job="EtcdCluster"})
+            or etcd_cluster:voters:count{prometheus=""} > count by (namespace, cluster) (up{job="EtcdCluster"})
           )
-          unless on (namespace, cluster) etcd_cluster:phase:max{phase=~"Creating|Restoring|Hibernated|Deleting"}
+          unless on (namespace, cluster)
+            etcd_cluster:phase:max{prometheus="", phase=~"Creating|Restoring|Hibernated|Deleting"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -132,8 +138,11 @@ groups:
           summary: "A round trip from {{ $labels.namespace }}/{{ $labels.pod }} to a peer takes over 100 ms."
       - alert: EtcdQuotaSoon
         expr: |
-          etcd_cluster:quota_used:ratio > 0.8
-          or (etcd_cluster:quota_used:ratio > 0.5 and predict_linear(etcd_cluster:quota_used:ratio[1h], 4 * 3600) > 1)
+          etcd_cluster:quota_used:ratio{prometheus=""} > 0.8
+          or (
+            etcd_cluster:quota_used:ratio{prometheus=""} > 0.5
+            and predict_linear(etcd_cluster:quota_used:ratio{prometheus=""}[1h], 4 * 3600) > 1
+          )
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -148,7 +157,7 @@ groups:
             ))
             * on (namespace, pod) group_left (cluster) group by (namespace, cluster, pod) (up{job="EtcdCluster"})
           ) > 0.9
-          or (etcd_cluster:database_size_bytes:max + 2 * 64e6)
+          or (etcd_cluster:database_size_bytes:max{prometheus=""} + 2 * 64e6)
             / min by (namespace, cluster) (etcd_operator_cluster_volume_size_bytes > 0) > 0.9
         for: 5m
         labels: {severity: critical}

@@ -10,6 +10,8 @@ spec:
   selector:
     matchLabels:
       {{- include "stack.pods" (list . "prometheus") | nindent 6 }}
+  {{- /* Ten times the expected number of aggregates, because a scrape above the limit yields nothing. */}}
+  sampleLimit: {{ max 1000 (mul .Values.clusters 100) }}
   podMetricsEndpoints:
     - port: web
       path: /federate
@@ -17,4 +19,12 @@ spec:
       honorLabels: true
       params:
         match[]: ['{__name__=~"{{ include "stack.aggregates" . }}"}']
+      metricRelabelings:
+        - {action: keep, sourceLabels: [namespace], regex: {{ include "stack.namespaces" . | quote }}}
+        {{- /* By this label, rules tell these series from those that the global Prometheus records itself. */}}
+        - action: replace
+          sourceLabels: [prometheus]
+          regex: ^$
+          targetLabel: prometheus
+          replacement: {{ printf "%s/%s" .Release.Namespace .Release.Name | quote }}
 {{- end }}

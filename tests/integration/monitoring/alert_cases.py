@@ -33,6 +33,11 @@ def at(pods, metric, value, **labels):
     return {_series(metric, {"job": "EtcdCluster", **ORDERS, "pod": pod, **labels}): value for pod in pods}
 
 
+def copied(aggregate, **labels):
+    """Return an aggregate about the cluster that another Prometheus has sent."""
+    return _series(f"etcd_cluster:{aggregate}", {**ORDERS, "prometheus": "bank/team", **labels})
+
+
 def phase(name):
     return {of("phase", phase="Running"): None, of("phase", phase=name): 1}
 
@@ -102,6 +107,7 @@ CASES = [
     Case("EtcdQuorumLost", "all members are down", down("abc"), 1, operator=False),
     Case("EtcdQuorumLost", "all Pods are gone", gone("abc") | phase("NoQuorum") | {TOLERANCE: -2}, 1),
     Case("EtcdQuorumLost", "the cluster is paused", NO_QUORUM | phase("Paused"), 1),
+    Case("EtcdQuorumLost", "a copy says Hibernated", NO_QUORUM | {copied("phase:max", phase="Hibernated"): 1}, 1),
     Case("EtcdQuorumLost", "one member is down", down("c"), operator=False),
     Case("EtcdQuorumLost", "an election", at("abc", HAS_LEADER, "1 0 1x60")),
     Case("EtcdQuorumLost", "only Prometheus can't reach the members", down("abc")),
@@ -116,6 +122,7 @@ CASES = [
     Case("EtcdNoFailureTolerance", "a learner joins", LEARNER, operator=False),
     Case("EtcdNoFailureTolerance", "one of five is down", members("abcde") | gone("c"), operator=False),
     Case("EtcdNoFailureTolerance", "a single member", gone("abc") | members("a") | {TOLERANCE: 0}),
+    Case("EtcdNoFailureTolerance", "only a copy says so", {copied("failure_tolerance:min"): 0}),
     Case("EtcdNoFailureTolerance", "a drain of ten minutes", {TOLERANCE: "0x10 1x60"}),
 
     Case("EtcdMemberDown", "it doesn't respond", down("c"), 5, C, operator=False),

@@ -1,5 +1,6 @@
 """promtool evaluates the rules that the chart renders: each alert fires for its faults, and for nothing else."""
 
+import re
 import subprocess
 
 import pytest
@@ -72,6 +73,11 @@ def test_alert(case, groups, tmp_path):
 def test_no_alert_is_even_pending_for_a_healthy_cluster(groups, tmp_path):
     recorded = ("etcd_cluster:failure_tolerance:min + 0", 60, {"namespace": "shop", "cluster": "orders"})
     promtool(tmp_path, groups, Case("", "", {}), [("count_over_time(ALERTS[2d])", 60, None), recorded])
+
+
+def test_rules_read_only_the_aggregates_that_their_prometheus_has_recorded(groups):
+    expressions = " ".join(rule["expr"] for group in groups for rule in group["rules"])
+    assert set(re.findall(r'etcd_cluster:[\w:]+(\{prometheus="")?', expressions)) == {'{prometheus=""'}
 
 
 @pytest.mark.parametrize("fires", [True, False])

@@ -119,6 +119,16 @@ def test_no_network_policy_isolates_a_pod_unasked(stack):
     assert not [key for key in stack(exporters=[API]) if "NetworkPolicy" in key]
 
 
+@pytest.mark.parametrize(("clusters", "limit"), [(1, 1000), (200, 20000)])
+def test_federation_has_a_limit_and_marks_and_keeps_only_the_teams_series(stack, clusters, limit):
+    objects = stack(federation={"enabled": True}, namespaces=["shop", "shop-*"], clusters=clusters)
+    spec = objects["PodMonitor/team-federation"]["spec"]
+    keep, mark = spec["podMetricsEndpoints"][0]["metricRelabelings"]
+    assert (spec["sampleLimit"], keep["action"], keep["sourceLabels"]) == (limit, "keep", ["namespace"])
+    assert list(filter(re.compile(keep["regex"]).fullmatch, ["shop", "shop-eu", "bank", ""])) == ["shop", "shop-eu"]
+    assert (mark["targetLabel"], mark["replacement"]) == ("prometheus", "shop/team")
+
+
 def test_each_receiver_gets_all_alerts_unless_there_are_routes(stack):
     assert route(stack(receivers=[PAGER, CHAT]))["routes"] == [
         {"receiver": "pager", "continue": True},
