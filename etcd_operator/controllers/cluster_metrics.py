@@ -109,7 +109,8 @@ def _of_status(metrics: Metrics, observed: Observation, status: Json) -> Samples
     phases = Counter(member["phase"] for member in status["members"])
     yield from (((metrics.members, name), count) for name, count in phases.items())
     state = health.health(observed)
-    if observed.cluster.record.bootstrapped and not health.is_hibernated(observed, state):
+    known = state.has_quorum is not None
+    if known and observed.cluster.record.bootstrapped and not health.is_hibernated(observed, state):
         yield (metrics.failure_tolerance,), state.failure_tolerance
 
 

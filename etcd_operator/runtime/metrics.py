@@ -35,7 +35,7 @@ class Metrics:
         self.failure_tolerance = gauge(
             "failure_tolerance",
             "How many more voters may fail before the quorum is lost. Negative without a quorum. Absent before "
-            "bootstrap and during hibernation",
+            "bootstrap, during hibernation, and while a quorum of Pods runs but no member responds",
         )
         self.progressing = gauge("progressing", "1 while the operator changes something, or waits for the result")
         self.restoring = gauge("restoring", "1 while the cluster is restored, or an EtcdRestore prepares that")

@@ -245,12 +245,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No etcd operator is active, so clusters get no repairs and no backups.
+      # In the phase Unknown, the Pods run but no member responds to the operator.
       - alert: EtcdObservationStale
-        expr: time() - max by (namespace, cluster) (etcd_operator_cluster_observed_timestamp_seconds) > 300
+        expr: |
+          time() - max by (namespace, cluster) (etcd_operator_cluster_observed_timestamp_seconds) > 300
+          or max by (namespace, cluster) (etcd_operator_cluster_phase{phase="Unknown"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The operator's view of {{ $labels.namespace }}/{{ $labels.cluster }} is out of date."
+          summary: "The operator's view of {{ $labels.namespace }}/{{ $labels.cluster }} is missing or out of date."
 
   # Only deploy/monitoring has this group: a shared Prometheus has targets that aren't ours.
   - name: stack

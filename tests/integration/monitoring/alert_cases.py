@@ -97,6 +97,7 @@ OPERATOR = {
 A = ORDERS | {"pod": "a"}
 C = ORDERS | {"pod": "c"}
 NO_QUORUM = down("bc") | at("a", HAS_LEADER, 0)
+UNREACHABLE = phase("Unknown") | {TOLERANCE: None}
 ROLLOUT = at("a", "up", "1x8 0x3 1x60") | at("b", "up", "1x4 0x3 1x60") | at("c", "up", "0x4 1x60")
 LEARNER = members("abcd") | at("d", "etcd_server_is_learner", 1)
 ETCD_35 = {name: None for name in MEMBERS if name.startswith("etcd_network_known_peers")}
@@ -108,6 +109,8 @@ CASES = [
     Case("EtcdQuorumLost", "all Pods are gone", gone("abc") | phase("NoQuorum") | {TOLERANCE: -2}, 1),
     Case("EtcdQuorumLost", "the cluster is paused", NO_QUORUM | phase("Paused"), 1),
     Case("EtcdQuorumLost", "a copy says Hibernated", NO_QUORUM | {copied("phase:max", phase="Hibernated"): 1}, 1),
+    Case("EtcdQuorumLost", "no one reaches the members", UNREACHABLE | down("abc"), 1),
+    Case("EtcdQuorumLost", "only the operator can't reach the members", UNREACHABLE),
     Case("EtcdQuorumLost", "one member is down", down("c"), operator=False),
     Case("EtcdQuorumLost", "an election", at("abc", HAS_LEADER, "1 0 1x60")),
     Case("EtcdQuorumLost", "only Prometheus can't reach the members", down("abc")),
@@ -190,6 +193,8 @@ CASES = [
     Case("EtcdOperatorDown", "no replica leads", {LEADER: 0}, 5, {}),
     Case("EtcdOperatorDown", "the other replica takes over", {LEADER: "1 stale", STANDBY: "0 0 0 1x60"}),
     Case("EtcdObservationStale", "reconciles have stopped", {OBSERVED: 0}, 11),
+    Case("EtcdObservationStale", "the operator can't reach the members", UNREACHABLE, 5),
+    Case("EtcdObservationStale", "it can't for three minutes", {of("phase", phase="Unknown"): "1x3 stale"}),
     Case("EtcdObservationStale", "a pause of eight minutes", {OBSERVED: "0x8 540+60x60"}),
     Case("MonitoringTargetDown", "an exporter", {_series("up", EXPORTER): 0}, 10, EXPORTER),
     Case("MonitoringTargetDown", "a member", down("c")),

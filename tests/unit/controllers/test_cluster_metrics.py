@@ -80,6 +80,16 @@ def test_alarms_and_sizes_are_absent_while_no_member_responds():
     assert not [name for name in silent if name.startswith(("alarm", "database"))]
 
 
+def test_the_failure_tolerance_is_absent_while_the_quorum_is_unknown():
+    found = measured(STABLE, not_responding(STABLE))
+    assert found["phase:Unknown"] == 1
+    assert "failure_tolerance" not in found
+
+
+def test_the_failure_tolerance_is_negative_when_all_pods_are_gone():
+    assert measured(replace(not_responding(STABLE), pods={}))["failure_tolerance"] == -2
+
+
 def test_a_warning_is_a_series():
     assert measured(with_spec(STABLE, resources={"limits": {"memory": "512m"}}))["warning:MemoryLimitTooLow"] == 1
 
