@@ -245,11 +245,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No etcd operator is active, so clusters get no repairs and no backups.
-      # In the phase Unknown, the Pods run but no member responds to the operator.
+      # In the phase Unknown, the Pods run but no member responds to the operator. The last term finds a cluster that
+      # the operator hasn't observed since its start. Each shard has the operator's series of all the team's clusters.
       - alert: EtcdObservationStale
         expr: |
           time() - max by (namespace, cluster) (etcd_operator_cluster_observed_timestamp_seconds) > 300
           or max by (namespace, cluster) (etcd_operator_cluster_phase{phase="Unknown"}) == 1
+          or (
+            group by (namespace, cluster) (up{job="EtcdCluster"})
+            unless on (namespace, cluster) etcd_operator_cluster_observed_timestamp_seconds
+            and on () etcd_operator_leader == 1
+          )
         for: 5m
         labels: {severity: warning}
         annotations:

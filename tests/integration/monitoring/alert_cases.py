@@ -83,6 +83,7 @@ ELECTIONS = "etcd_server_leader_changes_seen_total"
 FSYNC, ROUND_TRIP = "etcd_disk_wal_fsync_duration_seconds", "etcd_network_peer_round_trip_time_seconds"
 TOLERANCE, UNPLANNED = of("failure_tolerance"), of("unplanned_leader_changes_total")
 EXPIRY, OBSERVED = of("certificate_expiry_timestamp_seconds", certificate="peer"), of("observed_timestamp_seconds")
+NAMESAKE = of("observed_timestamp_seconds", namespace="bank")
 LEADER = 'etcd_operator_leader{job="EtcdOperator",pod="operator"}'
 STANDBY = 'etcd_operator_leader{job="EtcdOperator",pod="standby"}'
 EXPORTER = {"job": "api", "namespace": "shop", "instance": "one"}
@@ -195,6 +196,11 @@ CASES = [
     Case("EtcdObservationStale", "reconciles have stopped", {OBSERVED: 0}, 11),
     Case("EtcdObservationStale", "the operator can't reach the members", UNREACHABLE, 5),
     Case("EtcdObservationStale", "it can't for three minutes", {of("phase", phase="Unknown"): "1x3 stale"}),
+    Case("EtcdObservationStale", "it was never observed", {OBSERVED: None}, 5),
+    Case("EtcdObservationStale", "only a namesake was observed", {OBSERVED: None, NAMESAKE: f"0+60x{LONG}"}, 5),
+    Case("EtcdObservationStale", "the first observation takes three minutes", {OBSERVED: "_x3 180+60x60"}),
+    Case("EtcdObservationStale", "no replica leads", {STANDBY: 0}, operator=False),
+    Case("EtcdObservationStale", "the members are in another shard", gone("abc")),
     Case("EtcdObservationStale", "a pause of eight minutes", {OBSERVED: "0x8 540+60x60"}),
     Case("MonitoringTargetDown", "an exporter", {_series("up", EXPORTER): 0}, 10, EXPORTER),
     Case("MonitoringTargetDown", "a member", down("c")),
