@@ -270,3 +270,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Prometheus can't scrape {{ $labels.instance }} of the job {{ $labels.job }}."
+      # The chart repeats the expression for each exporter.
+      - alert: MonitoringTargetMissing
+        expr: absent(up{job="EXPORTER"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus finds no target for the exporter {{ $labels.job }}."

@@ -1,6 +1,7 @@
 {{/* The parts that both charts have. Edit them in deploy/observability, and run `python -m deploy.render`. */}}
 
-{{/* The groups of a PrometheusRule. Takes `files`, the value `alerts`, its `path`, and the groups to `skip`. */}}
+{{/* The groups of a PrometheusRule. Takes `files`, the value `alerts`, its `path`, the groups to `skip`, and
+optionally the names of `exporters`. */}}
 {{- define "observability.groups" -}}
 {{- $groups := list -}}
 {{- $names := list -}}
@@ -14,7 +15,12 @@
         {{- $_ := set $rule.annotations "runbook_url" (printf "%s#%s" $.alerts.runbookUrl (lower .)) -}}
         {{- $_ := set $rule "labels" (merge $rule.labels $.alerts.labels) -}}
       {{- end -}}
-      {{- if not (has .alert $.alerts.disabled) }}{{ $rules = append $rules $rule }}{{ end -}}
+      {{- if contains "EXPORTER" .expr -}}
+        {{- $terms := list -}}
+        {{- range $.exporters }}{{ $terms = append $terms (replace "EXPORTER" . $rule.expr) }}{{ end -}}
+        {{- $_ := set $rule "expr" (join " or " $terms) -}}
+      {{- end -}}
+      {{- if and .expr (not (has .alert $.alerts.disabled)) }}{{ $rules = append $rules $rule }}{{ end -}}
     {{- end -}}
     {{- if $rules }}{{ $groups = append $groups (dict "name" .name "rules" $rules) }}{{ end -}}
   {{- end -}}

@@ -1,9 +1,14 @@
+{{- /* A shard can't tell whether another one has the targets of an exporter. */}}
+{{- $exporters := list }}
+{{- if eq (int .Values.prometheus.shards) 1 }}
+{{- range .Values.exporters }}{{ $exporters = append $exporters .name }}{{ end }}
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 {{ include "stack.metadata" (list . "-etcd") }}
 spec:
   groups:
-    {{- include "observability.groups" (dict "files" .Files "alerts" .Values.alerts "path" "alerts" "skip" list) | nindent 4 }}
+    {{- include "observability.groups" (dict "files" .Files "alerts" .Values.alerts "path" "alerts" "skip" list "exporters" $exporters) | nindent 4 }}
 
 {{- /* The Prometheus Operator ignores a whole PrometheusRule if it has an error, so each group gets its own. */}}
 {{- range $number, $group := .Values.ruleGroups }}

@@ -87,6 +87,8 @@ NAMESAKE = of("observed_timestamp_seconds", namespace="bank")
 LEADER = 'etcd_operator_leader{job="EtcdOperator",pod="operator"}'
 STANDBY = 'etcd_operator_leader{job="EtcdOperator",pod="standby"}'
 EXPORTER = {"job": "api", "namespace": "shop", "instance": "one"}
+MACHINE = {"job": "machines", "instance": "i-1"}
+EXPORTERS = {_series("up", EXPORTER): 1, _series("up", MACHINE): 1}
 
 MEMBERS = members("abc")
 OPERATOR = {
@@ -204,4 +206,8 @@ CASES = [
     Case("EtcdObservationStale", "a pause of eight minutes", {OBSERVED: "0x8 540+60x60"}),
     Case("MonitoringTargetDown", "an exporter", {_series("up", EXPORTER): 0}, 10, EXPORTER),
     Case("MonitoringTargetDown", "a member", down("c")),
+    Case("MonitoringTargetMissing", "one of two exporters", {_series("up", EXPORTER): None}, 10, {"job": "api"}),
+    Case("MonitoringTargetMissing", "the other one", {_series("up", MACHINE): None}, 10, {"job": "machines"}),
+    Case("MonitoringTargetMissing", "its target is down", {_series("up", EXPORTER): 0}),
+    Case("MonitoringTargetMissing", "its Pod is replaced", {_series("up", EXPORTER): "1 stale _x5 1x60"}),
 ]  # fmt: skip

@@ -8,7 +8,7 @@ import yaml
 
 from e2e.cluster import binaries
 from e2e.support.stack import alert_names
-from tests.integration.monitoring.alert_cases import CASES, MEMBERS, OPERATOR, Case
+from tests.integration.monitoring.alert_cases import CASES, EXPORTERS, MEMBERS, OPERATOR, Case
 
 QUIET_MINUTES = {"EtcdBackupNeverTaken": 26 * 60, "EtcdBackupUntested": 70}
 """For how long an alert must stay quiet, if that is longer than an hour."""
@@ -16,12 +16,16 @@ QUIET_MINUTES = {"EtcdBackupNeverTaken": 26 * 60, "EtcdBackupUntested": 70}
 
 @pytest.fixture(scope="module")
 def groups(stack):
-    return stack()["PrometheusRule/team-etcd"]["spec"]["groups"]
+    exporters = [
+        {"name": "api", "port": 9100, "selector": {"app": "api"}},
+        {"name": "machines", "port": 9100, "ec2": {"region": "eu-west-1", "tags": {"team": "shop"}}},
+    ]
+    return stack(exporters=exporters)["PrometheusRule/team-etcd"]["spec"]["groups"]
 
 
 def promtool(folder, groups, case, expected):
     """Check that each query of `expected` has one series of these labels after these minutes, or none with None."""
-    given = MEMBERS | (OPERATOR if case.operator else {}) | case.series
+    given = MEMBERS | EXPORTERS | (OPERATOR if case.operator else {}) | case.series
     last = max(minutes for _, minutes, _ in expected)
     test = {
         "interval": "1m",

@@ -146,7 +146,7 @@ def test_alerts_can_be_disabled_delayed_and_labelled(stack):
         "labels": {"team": "shop"},
         "runbookUrl": "https://wiki.example.com/etcd",
     }
-    found = alerts(stack(alerts=values)["PrometheusRule/team-etcd"])
+    found = alerts(stack(alerts=values, exporters=[API])["PrometheusRule/team-etcd"])
     assert set(alert_names()) - found.keys() == {"EtcdBackupNeverTaken"}
     assert (found["EtcdMemberDown"]["for"], found["EtcdQuorumLost"]["for"]) == ("1h30m", "1m")
     assert found["EtcdQuorumLost"]["labels"] == {"severity": "critical", "team": "shop"}
@@ -164,6 +164,13 @@ def test_a_label_that_identifies_alerts_is_rejected(stack, name):
 def test_the_operators_chart_rejects_such_a_label_too(helm):
     with pytest.raises(FailedError, match=re.escape('monitoring.alerts.labels has "cluster"')):
         helm.template("--set", "monitoring.enabled=true,monitoring.alerts.labels.cluster=prod")
+
+
+@pytest.mark.parametrize(("exporters", "shards", "exists"), [([API], 1, True), ([API], 2, False), ([], 1, False)])
+def test_a_missing_target_is_an_alert_only_with_exporters_and_one_shard(stack, exporters, shards, exists):
+    soon = {"for": {"MonitoringTargetMissing": "15s"}}
+    found = alerts(stack(exporters=exporters, prometheus={"shards": shards}, alerts=soon)["PrometheusRule/team-etcd"])
+    assert found.get("MonitoringTargetMissing", {}).get("for") == ("15s" if exists else None)
 
 
 def test_grafana_has_a_data_source_for_each_shard(stack):
