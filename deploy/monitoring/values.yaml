@@ -49,7 +49,7 @@ ruleGroups: []
 #   - name: on-call
 #     webhook_configs: [{url: "http://pager.shop.svc/alerts"}]
 receivers: []
-# Routes in the format of Alertmanager. Alerts that match none go to the first receiver.
+# Routes in the format of Alertmanager, without time intervals. Alerts that match none go to the first receiver.
 #   - {receiver: on-call, matchers: [severity=critical]}
 routes: []
 

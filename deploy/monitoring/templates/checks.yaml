@@ -100,8 +100,14 @@
     {{- end -}}
   {{- end -}}
 {{- end -}}
-{{- range .Values.routes -}}
-  {{- if not (has .receiver $receivers) -}}
-    {{- fail (printf "A route has the receiver %q. Add a receiver with this name to receivers." .receiver) -}}
+{{- include "stack.checkRoutes" (dict "routes" .Values.routes "receivers" $receivers) -}}
+
+{{- /* Takes `routes` and the names of the `receivers`. A nested route without a receiver has that of its parent. */ -}}
+{{- define "stack.checkRoutes" -}}
+  {{- range .routes -}}
+    {{- if and (hasKey . "receiver") (not (has .receiver $.receivers)) -}}
+      {{- fail (printf "A route has the receiver %q. Add a receiver with this name to receivers." .receiver) -}}
+    {{- end -}}
+    {{- include "stack.checkRoutes" (dict "routes" .routes "receivers" $.receivers) -}}
   {{- end -}}
 {{- end -}}

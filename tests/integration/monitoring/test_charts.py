@@ -26,6 +26,10 @@ def route(objects):
     return yaml.safe_load(objects["Secret/team-alertmanager"]["stringData"]["alertmanager.yaml"])["route"]
 
 
+def routed(**settings):
+    return {"receivers": [PAGER], "routes": [{"receiver": "pager", **settings}]}
+
+
 def test_the_stack_passes_helm_lint(helm):
     assert "0 chart(s) failed" in helm.helm("lint", "--strict", str(STACK))
 
@@ -139,6 +143,13 @@ def test_each_receiver_gets_all_alerts_unless_there_are_routes(stack):
     assert (found["receiver"], found["routes"]) == ("chat", routes)
 
 
+def test_routes_can_be_nested_and_inherit_their_receiver(stack):
+    inner = {"receiver": "pager", "match": {"a": "b"}, "match_re": {"c": "d.*"}, "group_wait": "0s", "continue": True}
+    nested = {"matchers": ["severity=critical"], "group_by": ["..."], "routes": [inner]}
+    values = routed(group_interval="1m30s", repeat_interval="1d", routes=[nested])
+    assert route(stack(**values))["routes"] == values["routes"]
+
+
 def test_alerts_can_be_disabled_delayed_and_labelled(stack):
     values = {
         "disabled": ["EtcdBackupNeverTaken"],
@@ -232,6 +243,12 @@ def test_the_settings_of_pods_reach_all_programs(stack):
         ({"receivers": [PAGER, PAGER]}, "Rename one"),
         ({"receivers": [{"name": "a", "webhookConfigs": []}]}, "such as webhook_configs"),
         ({"receivers": [PAGER], "routes": [{"receiver": "chat"}]}, "Add a receiver with this name"),
+        (routed(matcher=["severity=critical"]), "additional properties 'matcher' not allowed"),
+        (routed(routes=[{"routes": [{"groupBy": []}]}]), "additional properties 'groupBy' not allowed"),
+        (routed(routes=[{"routes": [{"receiver": "chat"}]}]), 'A route has the receiver "chat"'),
+        (routed(matchers="severity=critical"), "got string, want array"),
+        (routed(repeat_interval="4 hours"), "'/routes/0/repeat_interval'"),
+        (routed(mute_time_intervals=["nights"]), "additional properties 'mute_time_intervals' not allowed"),
         ({"remoteWrite": [{"url": "global:9090"}]}, "Write one that starts with https://"),
         ({"networkPolicy": {"extraEgress": [{"ports": []}]}}, "Set networkPolicy.egress to true"),
     ],
