@@ -90,7 +90,9 @@ groups:
           (
             max by (namespace, cluster, pod) (up{job="EtcdCluster"}) == 0
             or max by (namespace, cluster, pod) (etcd_server_has_leader{job="EtcdCluster"}) == 0
-            or etcd_cluster:voters:count{prometheus=""} > count by (namespace, cluster) (up{job="EtcdCluster"})
+            or etcd_cluster:voters:count{prometheus=""} > count by (namespace, cluster) (
+              up{job="EtcdCluster"} unless on (namespace, cluster, pod) etcd_server_is_learner{job="EtcdCluster"} == 1
+            )
           )
           unless on (namespace, cluster)
             etcd_cluster:phase:max{prometheus="", phase=~"Creating|Restoring|Hibernated|Deleting"}

@@ -135,6 +135,8 @@ CASES = [
     Case("EtcdMemberDown", "it is cut off", at("c", HAS_LEADER, 0), 5, C),
     Case("EtcdMemberDown", "its Pod has no node", gone("c"), 5, operator=False),
     Case("EtcdMemberDown", "a Pod of etcd 3.5 has no node", ETCD_35 | gone("c"), 5),
+    Case("EtcdMemberDown", "a voter has no Pod while a learner runs", LEARNER | gone("c"), 5),
+    Case("EtcdMemberDown", "a learner joins", LEARNER),
     Case("EtcdMemberDown", "a healthy etcd 3.5", ETCD_35),
     Case("EtcdMemberDown", "a slow rollout", ROLLOUT),
     Case("EtcdMemberDown", "a member was removed", at("abc", "etcd_network_known_peers", 0, Remote="d")),
