@@ -165,7 +165,8 @@ def test_alerts_can_be_disabled_delayed_and_labelled(stack):
 
 
 @pytest.mark.parametrize(
-    "name", ["alertname", "severity", "namespace", "cluster", "pod", "reason", "alarm", "certificate", "job", "instance"]
+    "name",
+    ["alertname", "severity", "namespace", "cluster", "pod", "reason", "alarm", "certificate", "job", "instance"],
 )
 def test_a_label_that_identifies_alerts_is_rejected(stack, name):
     with pytest.raises(FailedError, match=f'alerts.labels has "{name}", which the alerts set themselves'):
