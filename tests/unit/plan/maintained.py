@@ -7,7 +7,7 @@ from etcd_operator.maintenance_record import HashCheck, Maintenance
 from tests.builders import MEMBERS, NOW, Stage, a_spec, an_observation, led_by, reporting, with_record, with_spec
 from tests.spec import maintenance_settings
 
-A, B, C, D = MEMBERS[:4]
+A, B, C, D, E = MEMBERS[:5]
 MI = 2**20
 RECENTLY = NOW - timedelta(hours=1)
 AGREED = HashCheck(tried_at=RECENTLY, compared=(A, B, C), agreed_at=RECENTLY, trusted=(A, B, C))

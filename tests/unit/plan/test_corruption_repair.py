@@ -26,7 +26,7 @@ from tests.builders import (
     without,
 )
 from tests.unit.plan.decide import cluster_state, created_body, decide, steps_of
-from tests.unit.plan.maintained import AGREED, CALM, A, B, C, D, all_report, changed, found, recorded, settings
+from tests.unit.plan.maintained import AGREED, CALM, A, B, C, D, E, all_report, changed, found, recorded, settings
 
 ALARM = all_report(CALM, errors=("memberID:0 alarm:CORRUPT",))
 DIFFER = replace(AGREED, tried_at=NOW, during_alarm=True, groups=((A, B), (C,)))
@@ -97,7 +97,7 @@ def test_nothing_happens_with(observed, words):
 
 def test_no_member_joins_or_restarts_while_they_differ():
     differ = recorded(CALM, hashes=replace(DIFFER, trusted=()))
-    assert f"add {D}" not in steps_of(decide(with_joining(changed(differ, replicas=5), D, "orders-fffff")))
+    assert f"add {D}" not in steps_of(decide(with_joining(changed(differ, replicas=5), D, E)))
     assert decide(changed(differ, resources={"requests": {"cpu": "1", "memory": "1Gi"}})).steps == ()
 
 
@@ -141,8 +141,9 @@ def test_a_member_that_keeps_lagging_causes_no_series_of_comparisons():
 
 
 def test_a_learner_is_given_up_while_the_members_differ():
-    observed = with_learner(changed(recorded(CALM, hashes=replace(DIFFER, trusted=())), replicas=5), D)
-    assert D not in decide(observed).record.joining
+    growing = with_learner(with_joining(changed(CALM, replicas=5), D, E), D)
+    assert D in decide(growing).record.joining
+    assert D not in decide(recorded(growing, hashes=replace(DIFFER, trusted=()))).record.joining
 
 
 def test_the_claim_is_kept_if_the_member_is_removed_for_another_reason():

@@ -22,6 +22,7 @@ from tests.unit.plan.maintained import (
     B,
     C,
     D,
+    E,
     all_report,
     changed,
     found,
@@ -70,11 +71,11 @@ NO_ROUND = {
     "space that was used today": found(FRAGMENTED, peak_in_use=500 * MI),
     "one member": all_report(maintained(1), db_size=600 * MI, db_size_in_use=100 * MI),
     "an unhealthy member": not_responding(FRAGMENTED, C),
-    "a joining member": with_joining(changed(FRAGMENTED, replicas=5), D),
+    "a joining member": with_joining(changed(FRAGMENTED, replicas=5), D, E, ready=False),
     "a backup": replace(FRAGMENTED, backups=(replace(a_backup("b"), phase=BackupPhase.SAVING),)),
     "a rollout": changed(FRAGMENTED, resources={"requests": {"cpu": "1", "memory": "1Gi"}}),
     "a claim that is being deleted": having(FRAGMENTED, replace(CALM.claims[C], meta=deleting(CALM.claims[C].meta))),
-    "different hashes": recorded(FRAGMENTED, hashes=replace(AGREED, groups=((A,), (B,), (C,)))),
+    "different hashes": recorded(FRAGMENTED, hashes=replace(AGREED, tried_at=NOW, groups=((A,), (B,), (C,)))),
 }
 
 
@@ -230,7 +231,7 @@ def test_no_further_member_restarts_until_one_that_lagged_was_compared():
 
 
 def test_a_full_database_does_not_wait_for_members_that_find_no_node():
-    assert round_of(with_joining(changed(COMPACTED, replicas=5), D, "orders-fffff", ready=False))
+    assert round_of(with_joining(changed(COMPACTED, replicas=5), D, E, ready=False))
 
 
 def test_a_retention_that_never_ends_is_no_error():
