@@ -31,7 +31,7 @@ def up(etcd: Etcd) -> None:
     """Start the cluster, or check the one that $KUBECONFIG names. Print the path of its kubeconfig."""
     cluster = current()
     cluster.start(etcd=etcd)
-    _link_kubectl()
+    _link("kubectl")
     print(cluster.kubeconfig)
 
 
@@ -51,7 +51,7 @@ def down(
 def build(etcd: Etcd) -> None:
     """Build all programs and images that the cluster needs. Starts a Docker engine if necessary, but no cluster."""
     prepare(etcd)
-    _link_kubectl()
+    _link("kubectl")
 
 
 @app.command()
@@ -74,17 +74,18 @@ def load_images(refs: list[str]) -> None:
 @app.command()
 def env() -> None:
     """Print the settings for a shell: `eval "$(python -m e2e.cluster env)"`."""
-    _link_kubectl()
+    _link("kubectl")
+    _link("helm")
     print(f"export KUBECONFIG={current().kubeconfig}")
     print(f"export PATH={cache.folder('bin')}:$PATH")
 
 
-def _link_kubectl() -> None:
-    """Link to the cluster's own kubectl from the folder that `env` adds to PATH."""
-    wanted, link = binaries.ensure("kubectl"), cache.folder("bin") / "kubectl"
+def _link(program: str) -> None:
+    """Link to the pinned program from the folder that `env` adds to PATH."""
+    wanted, link = binaries.ensure(program), cache.folder("bin") / program
     if not link.is_symlink() or link.readlink() != wanted:
-        # Renaming a new link replaces the old one atomically, so kubectl is never missing.
-        fresh = link.with_name(f".kubectl-{os.getpid()}")
+        # Renaming a new link replaces the old one atomically, so the program is never missing.
+        fresh = link.with_name(f".{program}-{os.getpid()}")
         fresh.symlink_to(wanted)
         fresh.rename(link)
 
