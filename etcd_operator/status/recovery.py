@@ -82,14 +82,16 @@ def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
     newer = [name for name in candidates(cluster, rollback) if not _why_gone(observed, name)]
     if newer:
         ways.append(
-            f"Restore from the volume of {' or '.join(newer)} (status.recovery.fromVolumes): writes that were made "
-            "after the rollback are lost. If it is no newer, the operator takes the best of the others."
+            f"Restore from the volume of {' or '.join(newer)} (status.recovery.fromVolumes): the missing writes return "
+            "if it has them, and those made after the rollback are lost. If it is no newer, the operator takes the "
+            "best of the others."
         )
         comment = f"  # {' or '.join(newer)}, if it is newer"
         fields["fromVolumes"] = _from_volumes(observed, cluster_id, comment)
     way, from_backup = _backup_way(observed, cluster_id)
     ways += [way, f"Go on from revision {rollback.found}: {accept_command(cluster, rollback)}"]
-    lines = [f"{what_happened(cluster, rollback)}.", f"Revision {rollback.expected} was seen on {rollback.member}."]
+    seen = f"Before the rollback, {rollback.member} had reported revision {rollback.expected}."
+    lines = [f"{what_happened(cluster, rollback)}.", seen]
     return {"plan": _text(lines, ways), **fields, **from_backup}
 
 
