@@ -192,7 +192,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has reached its quota {{ $value }} times in a day."
+          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} keeps reaching its quota."
       - alert: EtcdDataRolledBack
         expr: max by (namespace, cluster) (etcd_operator_cluster_data_rolled_back) == 1
         for: 0m

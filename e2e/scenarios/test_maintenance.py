@@ -53,12 +53,13 @@ def test_a_full_database_is_repaired_and_live_data_needs_a_larger_quota(orders):
     orders.apply(maintenance={}, etcd={"quota": "64Mi"}).becomes_healthy()
     assert fill(orders, keys=1)
     assert defragmented(orders)["cause"] == "NoSpace"
-    assert fill(orders, keys=1000)
+    value = VALUE[: 2**16]  # larger ones leave so many free pages that a defragmentation makes room
+    assert fill(orders, keys=10**4, value=value)
     orders.becomes_blocked("NoSpace", "live data fills it: delete keys, or set etcd.quota to 128Mi")
     orders.change(etcd={"quota": "128Mi"})
     orders.becomes_healthy()
     with orders.etcd() as etcd:
-        assert (etcd.get("large-0"), etcd.get("large-20")) == (VALUE, VALUE)
+        assert (etcd.get("large-0"), etcd.get("large-20")) == (value, value)
     all_members_have_the_same_data(orders)
 
 

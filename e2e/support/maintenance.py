@@ -17,13 +17,13 @@ QUICK_ALARM: Json = {"compact-hash-check-time": "1s"}
 """With these `extraArgs`, etcd 3.6 raises CORRUPT a second after a compaction, instead of a minute."""
 
 
-def fill(orders: EtcdCluster, *, keys: int, writes: int = 10**4) -> bool:
-    """Write VALUE to `keys` keys in turn. Return whether etcd has raised NOSPACE before the last of the `writes`."""
+def fill(orders: EtcdCluster, *, keys: int, writes: int = 10**4, value: str = VALUE) -> bool:
+    """Write `value` to `keys` keys in turn. Return whether etcd has raised NOSPACE before the last of the `writes`."""
     with orders.etcd() as etcd:
         leader = etcd.leader()
         try:
             for number in range(writes):
-                etcd.put(f"large-{number % keys}", VALUE, member=leader)
+                etcd.put(f"large-{number % keys}", value, member=leader)
         except RefusedError as error:
             if error.reason is not Refusal.NO_SPACE:
                 raise

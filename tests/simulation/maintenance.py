@@ -150,7 +150,15 @@ _FULL = grows_to(FULL_OF_HISTORY)
 _DEFRAGMENTATION = (
     _scenario("members are defragmented", defragmented(), _GROWN),
     _scenario("3.5 is defragmented", defragmented(), _GROWN, change={"version": "3.5.35"}),
-    _scenario("a defragmentation on request", defragmented(), _GROWN, request(), change=_WITHOUT),
+    # With answers from before the databases grew, the request would find nothing to do. A restart outdates those.
+    _scenario(
+        "a defragmentation on request",
+        defragmented(),
+        _GROWN,
+        restart_one(damaged=False),
+        request(when=settled),
+        change=_WITHOUT,
+    ),
     _scenario("fragmented without maintenance", untouched(warning="Fragmented"), _GROWN, change=_WITHOUT),
     _scenario("fragmented outside the window", untouched(), _GROWN, settings=_NIGHT),
     _scenario(

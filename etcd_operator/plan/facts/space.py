@@ -16,7 +16,7 @@ from etcd_operator.plan.facts.window import is_open, now
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources import admitted
 from etcd_operator.resources.ownership import DEFRAGMENT
-from etcd_operator.resources.quantity import quantity
+from etcd_operator.resources.quantity import quantity, whole_number
 from etcd_operator.resources.tuning import LOG_RESERVE, tuning
 
 if TYPE_CHECKING:
@@ -39,6 +39,8 @@ URGENT = 0.9
 DAY = timedelta(days=1)
 
 REPAIRS_A_DAY = 3
+
+_DEFRAGMENTING = "the members are being defragmented"
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,18 +105,21 @@ def is_due(state: ClusterState, database: Database) -> bool:
     if settings is None or (len(state.record.voters) == 1 and settings.window is None):
         return False
     size, peak = database.size, max(database.in_use, state.observed.findings.peak_in_use)
-    is_urgent = size > URGENT * database.quota and size - database.in_use >= size / 10
+    is_urgent = size > URGENT * database.quota and size - database.in_use >= max(size / 10, MEBIBYTE)
     return is_urgent or (is_open(state) and is_fragmented(size, peak, percent=settings.defrag_above_percent))
 
 
 def _may_begin(state: ClusterState) -> bool:
-    """Return whether the last round is long enough ago. A restart resets the clock of periodic compaction."""
+    """Return whether the last round that restarted a member is long enough ago.
+
+    A restart resets the clock of periodic compaction.
+    """
     last, etcd = state.record.maintenance.round, tuning(state.spec)
     if NO_SPACE in state.observed.etcd.alarms:
         return False
     # A little less than a day, so that a short daily window isn't missed every other day.
     pause = max(DAY - timedelta(hours=1), _retention(etcd.compaction_mode, etcd.compaction_retention))
-    return last is None or abs(now(state) - last.started_at) >= pause
+    return last is None or not (last.freed or last.failure) or abs(now(state) - last.started_at) >= pause
 
 
 def _retention(mode: str, retention: str) -> timedelta:
@@ -155,11 +160,13 @@ def no_space_repair(state: ClusterState, membership: Membership) -> Repair | str
         return None
     # One full member raises the alarm again.
     if absent := sorted(membership.voters.keys() - found.keys()):
-        return f"the repair waits for {', '.join(absent)}"
+        turn = state.record.maintenance.turn
+        is_planned = turn is not None and absent == [turn.member]
+        return _DEFRAGMENTING if is_planned else f"the repair waits for {', '.join(absent)} to serve"
     if not any(map(_is_full, found.values())):
         return Repair.DISARM
     if state.record.maintenance.running is not None:
-        return "the members are being defragmented"
+        return _DEFRAGMENTING
     return _frees_space(state, membership, found, compacts=settings.compact_on_no_space)
 
 
@@ -168,7 +175,7 @@ def _frees_space(
 ) -> Repair | str:
     fits = all(each.in_use <= ROOMY * each.quota for each in found.values())
     if len(recent_repairs(state)) >= REPAIRS_A_DAY:
-        return f"the operator has repaired it {REPAIRS_A_DAY} times within a day: {_more_room(found)}"
+        return f"the operator has repaired it {REPAIRS_A_DAY} times within a day: {_more_room(state, found)}"
     compacted = state.observed.findings.compacted
     # Without room, keys that a user has deleted since are compacted, too.
     if compacts and (compacted is None or (not fits and newest_revision(membership) > compacted)):
@@ -178,7 +185,7 @@ def _frees_space(
     what = (
         "live data fills it: delete keys" if compacts else "maintenance.compactOnNoSpace is false: compact it yourself"
     )
-    return f"{what}, or {_more_room(found)}"
+    return f"{what}, or {_more_room(state, found)}"
 
 
 def recent_repairs(state: ClusterState) -> tuple[datetime, ...]:
@@ -195,12 +202,15 @@ def _is_full(database: Database) -> bool:
     return database.size > ROOMY * database.quota
 
 
-def _more_room(found: dict[str, Database]) -> str:
-    quota = 2 * max(each.quota for each in found.values())
-    return (
-        f"set etcd.quota to {quantity(quota)} and storage.size to at least "
-        f"{quantity(_rounded_up(2 * quota + LOG_RESERVE))}"
-    )
+def _more_room(state: ClusterState, found: dict[str, Database]) -> str:
+    wanted, running = tuning(state.spec).quota, [each.quota for each in found.values()]
+    if wanted > min(running):
+        return f"wait until all members have restarted with the quota of {quantity(wanted)}"
+    quota = 2 * max(running)
+    volume = _rounded_up(2 * quota + LOG_RESERVE)
+    if volume <= whole_number(state.spec.storage.size):
+        return f"set etcd.quota to {quantity(quota)}"
+    return f"set etcd.quota to {quantity(quota)} and storage.size to at least {quantity(volume)}"
 
 
 def _rounded_up(size: float) -> int:

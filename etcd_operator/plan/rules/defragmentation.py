@@ -143,7 +143,8 @@ def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -
 
 def _finish(state: ClusterState, running: Round) -> Plan:
     done = replace(running, pending=(), turn=None, finished_at=now(state))
-    return _saving(state, done, done.failure or f"the defragmentation has freed {_size(done.freed)}")
+    result = f"has freed {_size(done.freed)}" if done.freed else "has ended: no member needed it"
+    return _saving(state, done, done.failure or f"the defragmentation {result}")
 
 
 def _saving(state: ClusterState, changed: Round, why: str) -> Plan:

@@ -35,6 +35,8 @@ FRAGMENTED = all_report(CALM, db_size=600 * MI, db_size_in_use=100 * MI)
 ALARM = ("memberID:1 alarm:NOSPACE",)
 FULL = all_report(CALM, db_size=1025 * MI, db_size_in_use=1000 * MI, errors=ALARM)
 COMPACTED = found(all_report(FULL, db_size_in_use=100 * MI), compacted=1)
+ADMITTED = {"containers": [{"name": "etcd", "args": [f"--quota-backend-bytes={1024 * MI}"]}]}
+RUNS_WITH_1GI = having(FULL, replace(FULL.pods[A], admitted=ADMITTED))
 NIGHT = {"schedule": "0 2 * * *", "duration": "3h", "timeZone": "Etc/UTC"}
 ROUND = Round(RoundCause.FRAGMENTED, NOW, (A, B, C))
 TURN = Turn(B, CALM.pods[B].meta.uid, 600 * MI, NOW)
@@ -86,8 +88,30 @@ def test_no_round_begins_with(observed):
 
 @pytest.mark.parametrize(("hours", "begins"), [(5, False), (24, True)])
 def test_routine_rounds_are_a_day_apart(hours, begins):
-    last = replace(ROUND, started_at=NOW - timedelta(hours=hours), finished_at=NOW - timedelta(hours=hours))
-    assert (round_of(recorded(FRAGMENTED, round=last)) != last) is begins
+    then = NOW - timedelta(hours=hours)
+    for last in (replace(ROUND, freed=1), replace(ROUND, failure="no")):
+        ended = replace(last, started_at=then, finished_at=then)
+        assert (round_of(recorded(FRAGMENTED, round=ended)) != ended) is begins
+
+
+def test_a_round_that_restarted_no_member_says_so_and_delays_no_other():
+    decision = decide(recorded(CALM, round=ROUND))
+    assert decision.message == "the defragmentation has ended: no member needed it"
+    assert round_of(recorded(FRAGMENTED, round=decision.record.maintenance.round)) == ROUND
+
+
+@pytest.mark.parametrize(
+    ("observed", "end"),
+    [
+        (found(FULL, compacted=1), "set etcd.quota to 2Gi"),
+        (changed(found(FULL, compacted=1), storage={"size": "3Gi"}), "2Gi and storage.size to at least 5Gi"),
+        (changed(found(RUNS_WITH_1GI, compacted=1), etcd={"quota": "2Gi"}), "have restarted with the quota of 2Gi"),
+        (in_turn(not_responding(COMPACTED, B), pod_uid="old", started=True), "the members are being defragmented"),
+    ],
+    ids=["a large volume", "a small volume", "the quota is raised", "a planned restart"],
+)
+def test_a_full_database_asks_only_for_what_is_missing(observed, end):
+    assert next(each.message for each in decide(observed).blocked if each.reason == "NoSpace").endswith(end)
 
 
 def test_a_nearly_full_file_does_not_wait_for_the_window():
@@ -185,7 +209,7 @@ def test_a_full_database_is_compacted_on_every_member_at_any_time():
     [
         (recorded(changed(FULL, maintenance=None), hashes=Maintenance().hashes), "set spec.maintenance"),
         (settings(FULL, compactOnNoSpace=False), "compactOnNoSpace is false"),
-        (found(FULL, compacted=1), "set etcd.quota to 2Gi and storage.size to at least 5Gi"),
+        (found(FULL, compacted=1), "set etcd.quota to 2Gi"),
         (recorded(COMPACTED, repairs=(NOW - timedelta(hours=3),) * 3), "3 times within a day"),
         (not_responding(all_report(FULL, db_size=MI), C), f"waits for {C}"),
     ],
