@@ -93,13 +93,20 @@ def _starts_as_usual(world):
 
 
 def defragmented(members=3):
-    """Return a check: the same members serve, none has free space, and the status says how much was freed."""
+    """Return a check: the same members serve, none has free space, and the status says how much was freed.
+
+    A former operator's late request creates a Pod that doesn't defragment. The round then ends with a warning.
+    """
 
     def end(world):
         outcomes.replaced(0, members=members)(world)
         _starts_as_usual(world)
-        require(world, all(each.size == each.in_use for each in _databases(world)), f"they are {_databases(world)}")
         said = world.status["maintenance"]["defragmentation"]
+        if "failure" in said and any("late: create Pod" in line for line in world.log_lines):
+            warnings = [each["message"] for each in world.status["warnings"]]
+            require(world, any(said["failure"] in each for each in warnings), f"the warnings are {warnings}")
+            return
+        require(world, all(each.size == each.in_use for each in _databases(world)), f"they are {_databases(world)}")
         require(world, said["freedBytes"] > 0 and "finishedAt" in said and "failure" not in said, f"status: {said}")
 
     return end

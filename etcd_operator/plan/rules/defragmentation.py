@@ -18,7 +18,7 @@ from etcd_operator.plan.facts import space
 from etcd_operator.plan.facts.hashes import awaits_comparison, is_in_doubt
 from etcd_operator.plan.facts.loss import claim_terminating
 from etcd_operator.plan.facts.restarts import next_restart
-from etcd_operator.plan.facts.window import now
+from etcd_operator.plan.facts.window import is_open, now
 from etcd_operator.plan.model import Compact, DisarmAlarms, Plan, save
 from etcd_operator.plan.state import act, wait
 from etcd_operator.resources.quantity import quantity
@@ -65,7 +65,7 @@ def _next_turn(state: ClusterState, membership: Membership, running: Round) -> P
 
     def is_wanted(name: str) -> bool:
         if name not in found:
-            return name in state.record.voters and running.cause is not RoundCause.FRAGMENTED
+            return name in state.record.voters and (running.cause is not RoundCause.FRAGMENTED or is_open(state))
         is_due = running.cause is not RoundCause.FRAGMENTED or space.is_due(state, found[name])
         return is_due and found[name].size - found[name].in_use >= space.MEBIBYTE
 

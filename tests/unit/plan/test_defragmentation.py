@@ -154,6 +154,11 @@ def test_the_next_member_waits_until_all_are_healthy():
     assert round_of(recorded(not_responding(FRAGMENTED, C), round=ROUND)).turn is None
 
 
+def test_a_routine_round_waits_for_its_last_member_only_within_the_window():
+    away = recorded(not_responding(FRAGMENTED, C), round=replace(ROUND, pending=(C,)))
+    assert (round_of(away).finished_at, round_of(settings(away, window=NIGHT)).finished_at) == (None, NOW)
+
+
 def test_a_routine_round_ends_with_its_window():
     assert round_of(recorded(settings(FRAGMENTED, window=NIGHT), round=ROUND)).finished_at == NOW
 
