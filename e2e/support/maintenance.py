@@ -73,6 +73,8 @@ def damage_a_value(cluster: Cluster, orders: EtcdCluster, member: str) -> str:
     volume = Volume.of(cluster, orders.kube, orders.claim(member))
     with orders.etcd() as etcd:
         etcd.put(value[::-1], value)
+        for _ in range(6):  # Each write moves the database's last page. These fill it, so that the value stays put.
+            etcd.put("filler", VALUE[:8192])
     eventually(lambda: volume.damage_database(value))
     return value
 
