@@ -14,6 +14,7 @@ from tests.integration.backup.command import run
 from tests.versions import each_etcd
 
 GOOD, BAD = b"balance=" + b"1" * 24, b"balance=" + b"9" * 24
+LAST = b"the last key"
 
 
 @pytest.fixture(params=each_etcd(MINOR_VERSIONS))
@@ -23,10 +24,10 @@ def three(request, tmp_path):
 
 
 def damage(file):
-    """Change the value in place, once etcd has written it."""
+    """Change the value in place, once etcd has written the last key. A later commit would move the value's page."""
 
     def written():
-        assert GOOD in file.read_bytes()
+        assert LAST in file.read_bytes()
 
     eventually(written)
     content, offset = file.read_bytes(), -1
@@ -39,7 +40,8 @@ def damage(file):
 @pytest.mark.parametrize("compacted", [False, True])
 def test_a_member_with_a_changed_value_is_not_the_source(three, compacted, location, tmp_path):
     three.ctl("put", "account", GOOD.decode())
-    revision = etcd_process.fill(three, keys=1, size=1)
+    revision = etcd_process.fill(three, keys=1, size=1) + 1
+    three.ctl("put", LAST.decode(), "1")
     if compacted:
         three.ctl("compact", "--physical", str(revision))
     first = find_members(three.access)[0]
