@@ -115,7 +115,7 @@ def test_another_teams_bad_rule_and_target_affect_no_one_and_its_shards_keep_clu
 
 def test_later_clusters_are_found_and_their_faults_reported(shop, kube):
     namespace = shop.orders.namespace
-    config = shop.stack.prometheus().api("status/config")
+    config = shop.stack.replica(0).api("status/config")
     Store(kube, namespace, "wrong").offer(namespace, s3={"bucket": "none", "endpoint": "http://s3:8333"})
     small = {"storage": {"size": "148Mi"}, "bootstrap": {"replaces": ["none"]}}  # or else the size is rejected
     full = EtcdCluster(kube, namespace, "full").apply(replicas=1, etcd={"quota": "16Mi"}, **small)
@@ -133,7 +133,7 @@ def test_later_clusters_are_found_and_their_faults_reported(shop, kube):
         shop.receiver.gets(alert, cluster="full")
     shop.receiver.gets("EtcdBackupFailed", cluster="failing", reason="BackupFailed")
     shop.receiver.gets("EtcdBackupUntested", cluster="untested")
-    assert shop.stack.prometheus().api("status/config") == config
+    assert shop.stack.replica(0).api("status/config") == config
     for each in (full, failing, untested):
         each.delete()
 
