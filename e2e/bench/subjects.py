@@ -110,8 +110,10 @@ def ours(bench: Bench, **spec: Any) -> Iterator[OperatorCluster]:
     """Create a cluster with the operator, wait until it has settled, and watch it during the block."""
     # Each cluster has a new name, for which DNS can't have a cached answer.
     name, voters = f"ours-{secrets.token_hex(3)}", spec.get("replicas", VOTERS)
+    body = our_manifest(name, etcd=bench.etcd)
+    body["spec"] |= spec
     with Watch(bench.kube, NAMESPACE, WATCHED) as watch:
-        bench.kube.apply(our_manifest(name, etcd=bench.etcd, **spec), namespace=NAMESPACE)
+        bench.kube.apply(body, namespace=NAMESPACE)
         members = Members(watch, name)
         served = until_all_serve(members.endpoints, voters=voters, within=TIMEOUT)
         subject = OperatorCluster(bench, members, served.all_served_at)
