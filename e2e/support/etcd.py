@@ -11,7 +11,7 @@ from e2e.support.kube import Kind, Kube
 from e2e.support.waiting import eventually
 from etcd_operator.act.maintenance import compact
 from etcd_operator.etcd.client import Endpoint, MemberList, Status, Tls
-from etcd_operator.etcd.errors import RefusedError, UnansweredError
+from etcd_operator.etcd.errors import Refusal, RefusedError, UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.resources.names import CLIENT_PORT
 from etcd_operator.resources.ownership import CLUSTER, MEMBER
@@ -89,7 +89,12 @@ class Etcd:
 
     def compact(self, revision: int) -> None:
         """Drop the history before `revision`, and wait until all members have freed its pages."""
-        self._run(compact(self._client, tuple(self.endpoints.values()), revision))
+        try:
+            self._run(compact(self._client, tuple(self.endpoints.values()), revision))
+        except RefusedError as error:
+            # The request is sent several times. With a damaged member, the first one makes etcd raise the alarm.
+            if error.reason is not Refusal.CORRUPT:
+                raise
 
     def missing(self, keys: Sequence[str]) -> list[str]:
         """Return the `keys` whose value isn't their own name. If a Writer wrote them, these are the lost writes."""
