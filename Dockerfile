@@ -27,6 +27,7 @@ FROM dependencies AS project
 WORKDIR /source
 COPY LICENSE README.md pyproject.toml ./
 COPY backup/etcd_backup backup/etcd_backup
+COPY plugin/kubectl_etcd plugin/kubectl_etcd
 COPY etcd_operator etcd_operator
 RUN /pip/bin/hatchling build --target wheel \
  && /pip/bin/pip --python /opt/etcd-operator/bin/python install --no-index --no-deps --prefix /project dist/*.whl
