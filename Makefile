@@ -22,7 +22,7 @@ QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manif
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: demo cluster test test-all lint unit quick-simulation quick-integration quick-scenarios tools simulation mutants \
+.PHONY: demo cluster test test-all lint docs unit quick-simulation quick-integration quick-scenarios tools simulation mutants \
 	integration e2e scenarios serial-scenarios soak chaos bench image clean help
 
 demo: $(READY) ## Shows the operator at work, on a new local Kubernetes or on the one that KUBECONFIG names; MONITORING=1 for alerts
@@ -32,18 +32,22 @@ cluster: $(READY) ## Starts a local Kubernetes with three nodes, and prints the 
 	$(BIN)/python -m e2e.cluster up
 
 test: $(READY) ## Runs the main tests, from the linter to a real Kubernetes; KUBERNETES=1.31 for the oldest version
-	tests/run-parts lint unit quick-simulation quick-integration quick-scenarios
+	tests/run-parts lint docs unit quick-simulation quick-integration quick-scenarios
 
 # The mutants only get the processor time that all others leave, so they need longer than alone.
 test-all: $(READY) ## Runs all tests with all versions of etcd, and the mutants
 	MOMENTS=3 MUTANTS_WITHIN=3600 BESIDE="simulation mutants" \
-		tests/run-parts lint unit tools scenarios integration serial-scenarios
+		tests/run-parts lint docs unit tools scenarios integration serial-scenarios
 
 lint: $(READY) ## Checks style, types and imports
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
 	$(BIN)/lint-imports
+
+docs: $(READY) ## Builds the documentation in build/docs/site, and fails on a broken link; SERVE=8000 to read it
+	$(BIN)/python -m docsite
+	$(if $(SERVE),$(BIN)/python -m http.server --bind 127.0.0.1 --directory build/docs/site $(SERVE))
 
 unit: $(READY) ## Runs the unit tests of the operator and the backup agent
 	$(PYTEST) tests/unit $(addprefix --ignore=,$(TOOLS)) --numprocesses=auto

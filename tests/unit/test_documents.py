@@ -52,8 +52,9 @@ def test_each_local_link_points_to_an_existing_file(document: Path) -> None:
 
 
 def test_the_readme_links_to_each_page():
-    """Runbooks and design decisions have an index of their own."""
+    """Runbooks and design decisions have an index of their own. index.md is the first page of the site."""
     pages = [page for page in ROOT.glob("docs/**/*.md") if page.parent.name not in {"adr", "runbooks"}]
+    pages.remove(ROOT / "docs" / "index.md")
     readme = (ROOT / "README.md").read_text()
     assert [page for page in pages if f"]({page.relative_to(ROOT)})" not in readme] == []
 

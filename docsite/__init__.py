@@ -1,0 +1,1 @@
+"""Builds a web site from docs/."""

@@ -1,0 +1,26 @@
+# The site's navigation, by task. A pattern takes the pages that no other entry names, so new pages need no entry.
+nav:
+  - Overview: index.md
+  - Install:
+      - install.md
+      - upgrades.md
+      - guides/gitops.md
+      - guides/platforms.md
+  - Use and operate:
+      - guides/*.md
+  - Fix a problem:
+      - runbooks/README.md
+      - runbooks/Alerts.md
+      - runbooks/ClusterLost.md
+      - By reason:
+          - runbooks/*.md
+  - Look up:
+      - reference/etcdcluster.md
+      - reference/*.md
+  - Understand:
+      - concepts/architecture.md
+      - concepts/*.md
+      - "*.md"
+      - Design decisions:
+          - adr/README.md
+          - adr/*.md
