@@ -1,6 +1,7 @@
 """Issues a cluster's certificates. Each cluster has two CAs: one for peers and one for clients."""
 
-from etcd_operator.pki.check import Reissue, ca_problem, expires_at, reissue_reason, renew_at
+from etcd_operator.pki.chains import certificates, key_id, verified_ca, verified_server
+from etcd_operator.pki.check import Reissue, ca_problem, expires_at, reissue_reason, renew_at, validity
 from etcd_operator.pki.issue import (
     CA_LIFETIME,
     LEAF_LIFETIME,
@@ -11,6 +12,7 @@ from etcd_operator.pki.issue import (
     fresh,
     issue,
     new_ca,
+    renewed,
 )
 
 __all__ = [
@@ -22,10 +24,16 @@ __all__ = [
     "Reissue",
     "bundle",
     "ca_problem",
+    "certificates",
     "expires_at",
     "fresh",
     "issue",
+    "key_id",
     "new_ca",
     "reissue_reason",
     "renew_at",
+    "renewed",
+    "validity",
+    "verified_ca",
+    "verified_server",
 ]

@@ -29,14 +29,14 @@ class Reissue(StrEnum):
 
 def renew_at(certificate: bytes) -> datetime:
     """Return when a certificate (PEM) should be renewed: after two thirds of its lifetime. Raises ValueError."""
-    not_before, not_after = _lifetime(certificate)
+    not_before, not_after = validity(certificate)
     return not_before + (not_after - not_before) * 2 / 3
 
 
 def expires_at(certificate: bytes) -> datetime | None:
     """Return when a certificate (PEM) expires; None if it can't be read."""
     try:
-        return _lifetime(certificate)[1]
+        return validity(certificate)[1]
     except ValueError:
         return None
 
@@ -58,7 +58,7 @@ def reissue_reason(
     defect = _defect(leaf, profile, common_name, frozenset(_normal(name) for name in names), bundle)
     if defect is not None:
         return defect
-    not_before, _ = _lifetime(leaf.certificate)
+    not_before, _ = validity(leaf.certificate)
     return None if not_before <= now < renew_at(leaf.certificate) else Reissue.DUE
 
 
@@ -67,12 +67,13 @@ def ca_problem(ca: KeyPair, *, now: datetime) -> str | None:
     defect = _ca_defect(ca)
     if defect is not None:
         return defect
-    _, not_after = _lifetime(ca.certificate)
+    _, not_after = validity(ca.certificate)
     return None if now < not_after else f"it expired at {not_after.isoformat()}"
 
 
 @lru_cache(maxsize=_CACHE)
-def _lifetime(certificate: bytes) -> tuple[datetime, datetime]:
+def validity(certificate: bytes) -> tuple[datetime, datetime]:
+    """Return from when and until when a certificate (PEM) is valid. Raises ValueError."""
     parsed = x509.load_pem_x509_certificate(certificate)
     return parsed.not_valid_before_utc, parsed.not_valid_after_utc
 
@@ -84,7 +85,7 @@ def _defect(leaf: KeyPair, profile: Profile, common_name: str, names: frozenset[
         checks = {
             Reissue.KEY_MISMATCH: private_key(leaf.key).public_key() == certificate.public_key(),
             Reissue.UNKNOWN_AUTHORITY: any(_issued(certificate, by=ca) for ca in _cas(bundle)),
-            Reissue.SUBJECT: _subject(certificate) == [common_name],
+            Reissue.SUBJECT: _subject(certificate) == ([common_name] if common_name else []),
             Reissue.NAMES: _names(certificate) == names,
             Reissue.USAGE: _usage(certificate) == frozenset(profile.usage),
         }

@@ -5,10 +5,12 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import Enum
+from functools import lru_cache
 
 from cryptography import x509
+from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 CA_LIFETIME = timedelta(days=3650)
@@ -23,6 +25,11 @@ that takes a new CA.
 
 CLOCK_SKEW = timedelta(minutes=5)
 """Certificates are backdated by this, so that nodes with slow clocks accept them immediately."""
+
+_NO_COMMON_NAME = x509.Name([x509.NameAttribute(NameOID.ORGANIZATION_NAME, "etcd-operator")])
+"""A certificate without alternative names must have some subject (RFC 5280)."""
+
+PrivateKey = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
 
 
 class Profile(Enum):
@@ -45,7 +52,7 @@ class Profile(Enum):
 
 @dataclass(frozen=True, slots=True)
 class KeyPair:
-    """A certificate and its private key (PKCS 8, unencrypted), both PEM."""
+    """A certificate and its private key (unencrypted), both PEM."""
 
     certificate: bytes
     key: bytes = field(repr=False)
@@ -81,6 +88,16 @@ def new_ca(common_name: str, *, fresh: Fresh, now: datetime, lifetime: timedelta
     return _signed(builder, fresh, by=fresh.key)
 
 
+def renewed(ca: KeyPair, *, fresh: Fresh, now: datetime) -> KeyPair:
+    """Return a self-signed CA with a new lifetime. Key and subject stay, so both accept the same certificates."""
+    old = x509.load_pem_x509_certificate(ca.certificate)
+    builder = x509.CertificateBuilder(
+        old.subject, old.subject, old.public_key(), fresh.serial, extensions=list(old.extensions)
+    )
+    builder = builder.not_valid_before(now - CLOCK_SKEW).not_valid_after(now + CA_LIFETIME)
+    return KeyPair(builder.sign(private_key(ca.key), hashes.SHA256()).public_bytes(serialization.Encoding.PEM), ca.key)
+
+
 def issue(
     ca: KeyPair,
     profile: Profile,
@@ -93,8 +110,9 @@ def issue(
 ) -> KeyPair:
     """Return a certificate signed by `ca`, which must have passed `check.ca_problem`.
 
-    `names` are its DNS names and IP addresses. `common_name` has 1 to 64 characters; for `Profile.CLIENT` it is the
-    etcd user. The certificate never outlives its CA. Raises ValueError if the CA has expired.
+    `names` are its DNS names and IP addresses. `common_name` has up to 64 characters; for `Profile.CLIENT` it is the
+    etcd user. If it is empty, the certificate has none. The certificate never outlives its CA. Raises ValueError if the
+    CA has expired.
     """
     issuer = x509.load_pem_x509_certificate(ca.certificate)
     signer = private_key(ca.key)
@@ -105,8 +123,9 @@ def issue(
             f'the CA "{issuer.subject.rfc4514_string()}" expired at {ended} and can no longer sign certificates'
         )
     identifier = issuer.extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value
+    subject = _name(common_name) if common_name else _NO_COMMON_NAME
     builder = (
-        _builder(_name(common_name), issuer.subject, fresh=fresh, not_before=now - CLOCK_SKEW, not_after=not_after)
+        _builder(subject, issuer.subject, fresh=fresh, not_before=now - CLOCK_SKEW, not_after=not_after)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(_key_usage(signs_certificates=False), critical=True)
         .add_extension(x509.ExtendedKeyUsage(profile.usage), critical=False)
@@ -122,14 +141,15 @@ def bundle(*certificates: bytes) -> bytes:
     return b"".join(dict.fromkeys(certificate.strip() + b"\n" for certificate in certificates))
 
 
-def private_key(pem: bytes) -> ec.EllipticCurvePrivateKey:
-    """Parse `pem`. Raises ValueError if it isn't an unencrypted elliptic-curve key."""
+@lru_cache(maxsize=256)  # checking an RSA key takes up to a second
+def private_key(pem: bytes) -> PrivateKey:
+    """Parse `pem`. Raises ValueError if it isn't an unencrypted ECDSA or RSA key."""
     try:
         key = serialization.load_pem_private_key(pem, password=None)
-    except TypeError as error:  # raised for encrypted keys
+    except (TypeError, UnsupportedAlgorithm) as error:  # the first is raised for encrypted keys
         raise ValueError(str(error)) from error
-    if not isinstance(key, ec.EllipticCurvePrivateKey):
-        raise ValueError(f"an elliptic-curve key is needed, this is {type(key).__name__}")  # noqa: TRY004 - the bytes are wrong, not the type
+    if not isinstance(key, PrivateKey):
+        raise ValueError(f"an ECDSA or RSA key is needed, this is {type(key).__name__}")  # noqa: TRY004 - the bytes are wrong, not the type
     return key
 
 
@@ -149,7 +169,7 @@ def _builder(
     )
 
 
-def _signed(builder: x509.CertificateBuilder, fresh: Fresh, *, by: ec.EllipticCurvePrivateKey) -> KeyPair:
+def _signed(builder: x509.CertificateBuilder, fresh: Fresh, *, by: PrivateKey) -> KeyPair:
     return KeyPair(
         certificate=builder.sign(by, hashes.SHA256()).public_bytes(serialization.Encoding.PEM),
         key=fresh.key.private_bytes(

@@ -68,7 +68,7 @@ def rsa_key() -> bytes:
         (lambda: reason(pki.KeyPair(CERTIFICATE.certificate[:-60], CERTIFICATE.key)), Reissue.UNREADABLE),
         (lambda: reason(pki.KeyPair(CERTIFICATE.certificate, b"nonsense")), Reissue.UNREADABLE),
         (lambda: reason(pki.KeyPair(CERTIFICATE.certificate, encrypted(CERTIFICATE.key))), Reissue.UNREADABLE),
-        (lambda: reason(pki.KeyPair(CERTIFICATE.certificate, rsa_key())), Reissue.UNREADABLE),
+        (lambda: reason(pki.KeyPair(CERTIFICATE.certificate, rsa_key())), Reissue.KEY_MISMATCH),
         (lambda: reason(pki.KeyPair(CERTIFICATE.certificate, leaf(CA).key)), Reissue.KEY_MISMATCH),
         (lambda: reason(leaf(OTHER_CA)), Reissue.UNKNOWN_AUTHORITY),
         (lambda: reason(CERTIFICATE, bundle=b""), Reissue.UNKNOWN_AUTHORITY),
