@@ -1,0 +1,47 @@
+"""`kubectl-etcd`: runs the command line, and turns every failure into a message and an exit code."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+
+import click
+
+from kubectl_etcd.cli import app
+from kubectl_etcd.errors import PluginError
+from kubectl_etcd.terminal import complain
+
+
+def main() -> None:
+    """Run the command that `sys.argv` names."""
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, _end)
+    sys.exit(run(sys.argv[1:]))
+
+
+def run(arguments: list[str]) -> int:
+    """Run a command and return its exit code."""
+    try:
+        return int(app.main(arguments, prog_name="kubectl etcd", standalone_mode=False) or 0)
+    except click.ClickException as error:
+        error.show()
+        return error.exit_code
+    except PluginError as error:
+        complain(str(error))
+    except click.Abort:
+        complain("no answer, so nothing was changed")
+    except Exception as error:
+        if os.environ.get("KUBECTL_ETCD_DEBUG"):
+            raise
+        complain(f"unexpected {type(error).__name__}: {error}\nPlease report it. KUBECTL_ETCD_DEBUG=1 shows the place.")
+    return 1
+
+
+def _end(number: int, _frame: object) -> None:
+    """End with the exit code of a signal, after kubectl's processes have been stopped."""
+    sys.exit(128 + number)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,170 @@
+"""`backups` and `backup`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.api import API_VERSION
+from kubectl_etcd import clusters, operator_state
+from kubectl_etcd import health as healths
+from kubectl_etcd.clusters import name_of, namespace_of
+from kubectl_etcd.errors import PluginError
+from kubectl_etcd.follow import Progress, follow
+from kubectl_etcd.terminal import BAD, BOLD, GOOD, WARN, Part, Styled, document, say, table
+from kubectl_etcd.units import age, count
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from kubectl_etcd.health import Health
+    from kubectl_etcd.kube import Json, Kube
+
+_SHARES = {"Saving": 0.2, "Testing": 0.6, "Complete": 1.0}
+
+
+def read(kube: Kube, cluster: Json) -> list[Json]:
+    """Return the EtcdBackups with the cluster's name, oldest first."""
+    found: list[Json] = [{"status": {}} | each for each in clusters.naming(kube, "etcdbackups", cluster)]
+    return sorted(found, key=lambda each: (time_of(each), each["status"].get("revision", 0)))
+
+
+def time_of(backup: Json) -> str:
+    """Return when the store had the backup, or else when it was requested."""
+    return str(backup["status"].get("createdAt") or backup["metadata"]["creationTimestamp"])
+
+
+def result_of(backup: Json) -> str:
+    """Return the result of the restore test."""
+    return str(backup["status"].get("restoreTest", {}).get("result", ""))
+
+
+def is_own(cluster: Json, backup: Json) -> bool:
+    """Return whether the backup is of this EtcdCluster, and not of an earlier one with its name."""
+    return backup["status"].get("clusterUID") in {None, cluster["metadata"]["uid"]}
+
+
+def usable(cluster: Json, backups: list[Json]) -> list[Json]:
+    """Return the cluster's complete backups, without those that failed their test or that the store has lost."""
+    # Each line of a check begins with the name or the path of a backup.
+    lost = {
+        line.partition(": ")[0] for each in backups for line in each["status"].get("storeCheck", {}).get("lost", ())
+    }
+    complete = (each for each in backups if each["status"].get("phase") == "Complete" and is_own(cluster, each))
+    there = (each for each in complete if lost.isdisjoint({name_of(each), each["status"].get("path")}))
+    return [each for each in there if result_of(each) != "Failed" and "path" in each["status"]]
+
+
+def revisions_lost(health: Health, backup: Json) -> int | None:
+    """Return how many revisions the cluster has beyond the backup; None if they can't be compared."""
+    status = backup["status"]
+    same = is_own(health.cluster, backup) and status.get("clusterID") == health.status.get("clusterID")
+    if not same or health.revision is None or health.revision < status.get("revision", 0):
+        return None
+    return int(health.revision - status.get("revision", 0))
+
+
+def loss(health: Health, backup: Json, now: datetime) -> str:
+    """Return which writes a restore of the backup would lose."""
+    time, revisions = time_of(backup), revisions_lost(health, backup)
+    words = f"all writes after {time} ({age(time, now)} ago)"
+    if not is_own(health.cluster, backup):
+        return f"all writes to this cluster: the backup is of an earlier one, from {time}"
+    if backup["status"].get("clusterID") not in {None, health.status.get("clusterID")}:
+        return f"{words}, and all since the last restore"
+    if revisions is None:
+        return words
+    return (
+        f"{words}: {'' if health.has_quorum and health.answers else 'at least '}{count(revisions, 'revision')} so far"
+    )
+
+
+def show(kube: Kube, name: str, output: str | None) -> None:
+    """Print the backups, and what a restore of the newest one would lose."""
+    health = healths.read(kube, name)
+    health.warn()
+    backups, now = read(kube, health.cluster), kube.now()
+    good, verdict = usable(health.cluster, backups), clusters.condition(health.cluster, "BackupHealthy")
+    if output:
+        newest = good[-1] if good else None
+        at_risk = newest and {
+            "backup": name_of(newest),
+            "since": time_of(newest),
+            "revisions": revisions_lost(health, newest),
+        }
+        items = [{"name": name_of(each), "usable": each in good, **each["status"]} for each in backups]
+        document({"items": items, "wouldLose": at_risk, "backupHealthy": verdict or None}, output)
+        return
+    if backups:
+        header = ("BACKUP", "TAKEN", "AGE", "PHASE", "TESTED", "REVISION", "SIZE", "NOTE")
+        table((_row(health.cluster, each, now, usable=each in good) for each in backups), header=header)
+        say()
+    if good:
+        say("A restore of ", Styled(name_of(good[-1]), BOLD), f" would lose {loss(health, good[-1], now)}.")
+    else:
+        say(
+            Styled("No EtcdBackup of this cluster can be restored.", BAD), " `etcd-backup list` shows what a store has."
+        )
+    if verdict.get("status") == "False":
+        say(Styled(verdict["reason"], WARN), f": {verdict['message']}")
+    if following := health.status.get("backup", {}).get("next"):
+        say(f"The next backup is scheduled for {following}.")
+
+
+def _row(cluster: Json, backup: Json, now: datetime, *, usable: bool) -> tuple[Part, ...]:
+    status, result = backup["status"], result_of(backup)
+    phase = status.get("phase", "New")
+    note = status.get("restoreTest", {}).get("message", "") if phase == "Complete" else status.get("message", "")
+    if not is_own(cluster, backup):
+        note = "of an earlier cluster with this name"
+    elif phase == "Complete" and not usable and result != "Failed":
+        note = "the store has lost it"
+    return (
+        name_of(backup),
+        status.get("createdAt", "-"),
+        age(time_of(backup), now),
+        Styled(phase, BAD) if phase == "Failed" else phase,
+        Styled(result, GOOD if result == "Passed" else BAD) if result in {"Passed", "Failed"} else "no",
+        str(status.get("revision", "-")),
+        status.get("size", "-"),
+        note,
+    )
+
+
+def take(
+    kube: Kube, name: str, output: str | None, *, called: str | None, spec: Json, wait: bool, timeout: float
+) -> None:
+    """Create an EtcdBackup. `spec` has its optional fields. With `wait`, raise PluginError unless it succeeds."""
+    cluster = clusters.find(kube, name)
+    if "backup" not in cluster["spec"]:
+        raise PluginError(f"{name} has no store for backups: create an EtcdBackupStore, and set spec.backup.storeName")
+    operator_state.read(kube).warn()
+    about = {"name": called} if called else {"generateName": f"{name}-manual-{kube.now():%Y%m%d-%H%M}"[:57] + "-"}
+    body = {"apiVersion": API_VERSION, "kind": "EtcdBackup", "metadata": about | {"namespace": namespace_of(cluster)}}
+    backup = kube.create("etcdbackups", body | {"spec": {"clusterName": name, **spec}})
+    say(f"etcdbackup.etcd-operator.dev/{name_of(backup)} created", err=bool(output))
+
+    def current() -> Json:
+        return kube.get("etcdbackups", namespace_of(backup), name_of(backup))
+
+    if wait:
+        follow(
+            lambda: progress(current()), timeout=timeout, later=clusters.typed(kube, cluster, "etcd", "backups", name)
+        )
+        backup = current()
+    if output:
+        document(backup, output)
+    elif wait:
+        status = backup["status"]
+        tested = "passed its restore test" if result_of(backup) == "Passed" else "was not tested"
+        say(Styled("Complete", GOOD), f": {status['path']} has revision {status['revision']}, and {tested}.")
+
+
+def progress(backup: Json) -> Progress:
+    """Return how far a backup is. Raises PluginError if it or its test has failed."""
+    status = backup.get("status", {})
+    phase = status.get("phase", "Waiting")
+    if phase == "Failed":
+        raise PluginError(f"the backup has failed: {status.get('message', '')}")
+    if (test := status.get("restoreTest", {})).get("result") == "Failed":
+        raise PluginError(f"the backup was saved, but failed its restore test: {test.get('message', '')}")
+    return Progress(_SHARES.get(phase, 0), phase, f"{phase}: {status.get('message', 'the operator has not begun')}")

@@ -1,0 +1,175 @@
+"""The commands that can change a cluster."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from kubectl_etcd import options
+from kubectl_etcd.options import Command, connect
+
+
+@click.command(cls=Command)
+@options.name
+@click.option("--name", "called", help="The name of the EtcdBackup. Default: NAME-manual-TIME.")
+@click.option("--ttl", metavar="HOURS", help="How long to keep it, such as 720h. Default: until you delete it.")
+@click.option("--no-test", is_flag=True, help="Skip the restore test.")
+@click.option("--wait", is_flag=True, help="Follow it, and fail if it or its test fails.")
+@options.timeout
+@options.output
+def backup(
+    name: str, *, called: str | None, ttl: str | None, no_test: bool, wait: bool, timeout: int, output: str | None
+) -> None:
+    """Take a backup now."""
+    kube = connect()
+    from kubectl_etcd.backups import take
+
+    take(
+        kube,
+        name,
+        output,
+        called=called,
+        spec={"restoreTest": not no_test} | _given(ttl=ttl),
+        wait=wait,
+        timeout=timeout,
+    )
+
+
+@click.command(cls=Command)
+@options.name
+@click.option(
+    "--from-backup",
+    metavar="[BACKUP]",
+    is_flag=False,
+    flag_value="latest",
+    help="An EtcdBackup, or a path in the store. Alone: the newest.",
+)
+@click.option("--before", metavar="TIME", help="The newest backup before this time, such as 2026-12-17T14:00Z or 2h.")
+@click.option("--from-volumes", is_flag=True, help="The volumes that are left after the loss of the quorum.")
+@click.option("--undo", is_flag=True, help="The volumes from before the last restore.")
+@click.option("--dry-run", is_flag=True, help="Change nothing. With -o yaml, print the EtcdRestore.")
+@click.option("-y", "--yes", is_flag=True, help="Don't ask for the cluster's name.")
+@click.option("--no-wait", is_flag=True, help="Don't follow the restore.")
+@click.option("--store", help="The EtcdBackupStore. Default: that of the backup.")
+@click.option("--identity-secret", metavar="SECRET", help="The Secret with the private key of an encrypted backup.")
+@click.option("--skip-hash-check", is_flag=True, help="Accept a file without etcd's hash.")
+@click.option("--claim", help="Use this claim, without comparing the volumes.")
+@click.option("--stopped-node", metavar="NODE", multiple=True, help="An unreachable node that you have switched off.")
+@click.option("--stop-first", is_flag=True, help="Stop the members first, if there is no room beside them.")
+@click.option("--accept-corrupt", is_flag=True, help="Restore data for which etcd has raised CORRUPT.")
+@options.timeout
+@options.output
+def restore(name: str, *, output: str | None, **flags: Any) -> None:
+    """Show the options after a disaster, restore, or undo a restore.
+
+    Without a source, it only lists the options. Otherwise it shows what will be lost, asks for the cluster's name,
+    creates an EtcdRestore and follows it. Ctrl-C only stops following: to cancel, delete the EtcdRestore.
+    """
+    source_flag = _source_flag(flags)
+    kube = connect()
+    from kubectl_etcd import health as healths
+    from kubectl_etcd import restore, restore_sources, terminal
+
+    health = healths.read(kube, name)
+    health.warn()
+    if source_flag is None:
+        restore.show_options(kube, health, output)
+        return
+    if source_flag == "backup":
+        wanted = flags["from_backup"] or restore_sources.LATEST
+        source = restore_sources.from_backup(kube, health, wanted, before=flags["before"], store=flags["store"])
+    else:
+        source = (restore_sources.undo if flags["undo"] else restore_sources.from_volumes)(kube, health, flags["claim"])
+    settings = _given(
+        stoppedNodes=list(flags["stopped_node"]), stopFirst=flags["stop_first"], acceptCorrupt=flags["accept_corrupt"]
+    )
+    of_backup = _given(identitySecretName=flags["identity_secret"], skipHashCheck=flags["skip_hash_check"])
+    body = restore.manifest(kube, health, source, settings=settings, of_backup=of_backup)
+    restore.describe(health, source, body)
+    if flags["dry_run"]:
+        if output:
+            terminal.document(body, output)
+        else:
+            terminal.say("Dry run: nothing was changed. Add -o yaml for the EtcdRestore.")
+        return
+    kube.create("etcdrestores", body, dry_run=True)  # a missing permission is reported before the question
+    if not flags["yes"]:
+        restore.confirm(name)
+    restore.start(kube, health, body, output, wait=not flags["no_wait"], timeout=flags["timeout"])
+
+
+def _source_flag(flags: dict[str, Any]) -> str | None:
+    """Return "backup", "volumes", or None without a source. Raises UsageError if flags contradict each other."""
+    if "" in (flags["from_backup"], flags["before"]):
+        raise click.UsageError("--from-backup or --before has an empty value: is a variable unset?")
+    backup = bool(flags["from_backup"] or flags["before"])
+    sources = backup + flags["from_volumes"] + flags["undo"]
+    if sources > 1 or (flags["before"] and flags["from_backup"] not in {None, "latest"}):
+        raise click.UsageError("choose one source: --from-backup, --before, --from-volumes or --undo")
+    if not backup and (flags["store"] or flags["identity_secret"] or flags["skip_hash_check"]):
+        raise click.UsageError("--store, --identity-secret and --skip-hash-check need --from-backup or --before")
+    if flags["claim"] and (backup or not sources):
+        raise click.UsageError("--claim needs --from-volumes or --undo")
+    if not sources and (flags["yes"] or flags["dry_run"]):
+        raise click.UsageError("name a source: --from-backup, --before, --from-volumes or --undo")
+    return "backup" if backup else "volumes" if sources else None
+
+
+def _given(**fields: object) -> dict[str, object]:
+    return {key: value for key, value in fields.items() if value}
+
+
+@click.command(cls=Command)
+@options.name
+@click.option("--wait", is_flag=True, help="Follow it, and fail if it ends early.")
+@options.timeout
+def defragment(name: str, *, wait: bool, timeout: int) -> None:
+    """Give free space back. Members restart one at a time."""
+    kube = connect()
+    from kubectl_etcd import maintenance
+
+    maintenance.defragment(kube, name, wait=wait, timeout=timeout)
+
+
+@click.command(cls=Command)
+@options.name
+def pause(name: str) -> None:
+    """Keep the operator from changing a cluster. etcd keeps running."""
+    kube = connect()
+    from kubectl_etcd.maintenance import set_paused
+
+    set_paused(kube, name, paused=True)
+
+
+@click.command(cls=Command)
+@options.name
+def resume(name: str) -> None:
+    """Let the operator change a cluster again."""
+    kube = connect()
+    from kubectl_etcd.maintenance import set_paused
+
+    set_paused(kube, name, paused=False)
+
+
+@click.command(cls=Command)
+@options.name
+@click.argument("arguments", nargs=-1, required=True, metavar="-- ARGUMENTS")
+@click.option("--member", help="The member to ask. Default: a healthy one.")
+@options.local
+def ctl(name: str, arguments: tuple[str, ...], *, member: str | None, local: bool) -> int:
+    """Run etcdctl with the right certificates: ctl NAME -- get /a.
+
+    The exit code is that of etcdctl.
+    """
+    kube = connect()
+    from kubectl_etcd import etcdctl, health
+
+    found = health.read(kube, name)
+    if found.operator.running is False:
+        found.operator.warn()
+    line = etcdctl.command(kube, found, etcdctl.choose_member(found, member), local=local, stdin=True)
+    return etcdctl.run([*line, *arguments])
+
+
+COMMANDS = (backup, restore, defragment, pause, resume, ctl)

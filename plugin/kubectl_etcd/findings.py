@@ -1,0 +1,109 @@
+"""What is wrong with a cluster, most urgent first, and what to type for each."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from kubectl_etcd.clusters import condition
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from kubectl_etcd.health import Health
+
+RUNBOOKS = "docs/runbooks"
+
+_POD = ("describe pods -l etcd-operator.dev/cluster=NAME",)
+_SPACE = ("etcd space NAME",)
+_RESTORE = ("etcd restore NAME",)
+_BACKUPS = ("etcd backups NAME",)
+_EDIT = ("edit etcd NAME",)
+_CLAIMS = ("get pvc -l etcd-operator.dev/cluster=NAME -L etcd-operator.dev/cluster-id",)
+_COMMANDS = {
+    "Paused": ("etcd resume NAME",),
+    "CAUnusable": ("etcd certificates NAME",),
+    "Fragmented": ("etcd defragment NAME",),
+    "UnmanagedMember": ("etcd ctl NAME -- member list -w table",),
+    "VolumeUnavailable": ("describe pvc -l etcd-operator.dev/cluster=NAME",),
+    "UnusedVolumes": _CLAIMS,
+    "Crashing": ("logs -l etcd-operator.dev/cluster=NAME -c etcd --previous --prefix",),
+    "ConflictingPlans": ("etcd report NAME",),
+    **dict.fromkeys(("NoQuorum", "DataRolledBack", "EarlierVolumes"), _RESTORE),
+    **dict.fromkeys(("NoSpace", "QuotaAlmostFull", "QuotaTooSmall"), _SPACE),
+    **dict.fromkeys(("Unschedulable", "ImageUnavailable", "ContainerConfigError", "InjectedContainer"), _POD),
+    **dict.fromkeys(("NodeUnavailable", "UnevenSpread", "MembersMayRun", "OldMembersMayRun"), ("get nodes",)),
+    **dict.fromkeys(("BackupNotFound", "BackupRejected", "BackupsLost", "BackupsMissed", "EarlierBackups"), _BACKUPS),
+    **dict.fromkeys(("VersionRejected", "VolumeReplacementRequired", "InvalidWindow"), _EDIT),
+    **dict.fromkeys(("MemoryLimitTooLow", "VolumeTooSmall"), _EDIT),
+}
+_EVENTS = ("etcd events NAME",)
+_ALARMS = {
+    "NOSPACE": ("NoSpace", "etcd has raised NOSPACE, and accepts only reads and deletions"),
+    "CORRUPT": ("CorruptAlarm", "etcd has raised CORRUPT: members have different data"),
+}
+
+
+class Finding(NamedTuple):
+    """A problem. `commands` are arguments of kubectl, with NAME for the cluster. `runbook` is the name of a page."""
+
+    reason: str
+    message: str
+    urgent: bool
+    commands: tuple[str, ...] = _EVENTS
+    runbook: str = ""
+
+
+def findings(health: Health) -> list[Finding]:
+    """Return what the operator reports, and what it hasn't seen yet."""
+    blocked = [
+        _known(each["reason"], f"can't {each['action']}: {each['message']}", urgent=True)
+        for each in health.status.get("plan", {}).get("blocked", ())
+        if not _is_over(health, each["reason"])
+    ]
+    reasons = {each.reason for each in blocked}
+    seen = [each for each in _seen_now(health) if each.reason not in reasons]
+    warnings = [_known(each["reason"], each["message"], urgent=False) for each in health.status.get("warnings", ())]
+    found = [*seen, *blocked, *_of_members(health), *_of_backups(health), *warnings]
+    return sorted(found, key=lambda each: each.reason != "NoQuorum")
+
+
+def _known(reason: str, message: str, *, urgent: bool) -> Finding:
+    return Finding(reason, message, urgent, _COMMANDS.get(reason, _EVENTS), reason)
+
+
+def _is_over(health: Health, reason: str) -> bool:
+    """Return whether the status is from before a `resume`."""
+    return reason == "Paused" and not health.cluster["spec"].get("paused")
+
+
+def _seen_now(health: Health) -> Iterator[Finding]:
+    if health.cluster["spec"].get("paused"):
+        yield _known("Paused", "spec.paused is true: the operator changes nothing", urgent=True)
+    if _should_serve(health) and health.has_quorum is False:
+        yield _known("NoQuorum", f"{health.healthy} of {len(health.voters)} voters are healthy", urgent=True)
+    if health.phase == "Unknown":
+        yield Finding("Unknown", "nothing current says whether a quorum serves", urgent=True, commands=_POD)
+    for alarm in health.alarms:
+        yield _known(*_ALARMS.get(alarm, ("RejectedByEtcd", f"etcd has raised {alarm}")), urgent=True)
+    degraded = condition(health.cluster, "Degraded")
+    if degraded.get("status") == "True" and degraded.get("reason") in {"TooFewMembers", "DataDiffers"}:
+        yield Finding(degraded["reason"], degraded["message"], urgent=True)
+
+
+def _should_serve(health: Health) -> bool:
+    return bool(health.cluster["spec"]["replicas"]) and health.phase in {"Running", "Degraded", "NoQuorum", "Paused"}
+
+
+def _of_members(health: Health) -> Iterator[Finding]:
+    for member in health.voters if _should_serve(health) else ():
+        if not member.healthy:
+            where = f" on {member.node}" if member.node else ""
+            has_pod = member.name in (health.pods or ())
+            commands = (f"describe pod {member.name}",) if has_pod else _EVENTS
+            yield Finding("MemberUnhealthy", f"{member.name}{where}: {member.message}", urgent=True, commands=commands)
+
+
+def _of_backups(health: Health) -> Iterator[Finding]:
+    backups = condition(health.cluster, "BackupHealthy")
+    if backups.get("status") == "False" and backups["reason"] != "NotConfigured":
+        yield Finding(backups["reason"], backups["message"], urgent=False, commands=_BACKUPS)

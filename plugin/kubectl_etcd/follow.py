@@ -1,0 +1,65 @@
+"""Waits for the operator to carry out a request, and shows how far it is."""
+
+from __future__ import annotations
+
+import shutil
+import time
+from typing import TYPE_CHECKING, NamedTuple
+
+from kubectl_etcd.errors import ApiError, ForbiddenError, NotFoundError, PluginError
+from kubectl_etcd.terminal import DIM, GOOD, Styled, clean, erase_line, is_live, say
+from kubectl_etcd.units import span
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+EVERY = 0.5
+"""Seconds between two reads."""
+
+_WIDTH = 24
+
+
+class Progress(NamedTuple):
+    """`share` is from 0 to 1, where 1 ends the wait. Each new `message` is printed; `stage` is beside the bar."""
+
+    share: float
+    stage: str
+    message: str
+
+
+def follow(read: Callable[[], Progress], *, timeout: float, later: str) -> None:
+    """Call `read` until the work is done. It raises PluginError if that has failed.
+
+    A failed request doesn't end the wait. After `timeout` seconds, unless 0, this raises PluginError with the
+    command `later`. A terminal gets a progress bar.
+    """
+    began, live, now, shown = time.monotonic(), is_live(err=True), Progress(0, "", ""), ""
+    try:
+        while True:
+            try:
+                now = read()
+            except (NotFoundError, ForbiddenError):
+                raise
+            except ApiError as error:
+                now = now._replace(message=f"the state is unknown: {error}")
+            seconds = time.monotonic() - began
+            if live:
+                erase_line()
+            if now.message != shown:
+                say(Styled(f"{span(seconds):>6}  ", DIM), shown := now.message, err=True)
+            if live:
+                _draw(now, seconds)
+            if now.share >= 1:
+                return
+            if timeout and seconds > timeout:
+                raise PluginError(f"not done after {span(timeout)}: {now.message}\nThe request stays. See: {later}")
+            time.sleep(EVERY)
+    finally:
+        if live:
+            say(err=True)
+
+
+def _draw(now: Progress, seconds: float) -> None:
+    filled, room = int(now.share * _WIDTH), shutil.get_terminal_size().columns - _WIDTH - 1
+    words = clean(f" {now.share:4.0%}  {span(seconds)}  {now.stage}")[: max(room, 0)]
+    say(Styled("━" * filled, GOOD), Styled("─" * (_WIDTH - filled), DIM), words, err=True, end="")

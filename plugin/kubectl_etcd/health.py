@@ -1,0 +1,209 @@
+"""How healthy a cluster is now. The members' own answers come first, then their Pods, then the operator's status."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from etcd_operator.etcd.quorum import quorum
+from etcd_operator.resources.ownership import CLUSTER
+from kubectl_etcd import clusters, operator_state, probe
+from kubectl_etcd.errors import ApiError
+from kubectl_etcd.kube import attempt, parallel
+from kubectl_etcd.probe import Answer
+from kubectl_etcd.terminal import warn
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from kubectl_etcd.kube import Json, Kube
+    from kubectl_etcd.operator_state import OperatorState
+
+_BY_HEALTH = frozenset({"Running", "Degraded", "NoQuorum", "Unknown"})
+_VISIBLE_HERE = frozenset({"MembersUnhealthy", "AlarmRaised", "NoQuorum", "MembersUnreachable"})
+"""Reasons of Degraded that the members' answers confirm or refute."""
+
+
+class Member(NamedTuple):
+    """A member. `message` says why it isn't healthy. `stopped` is whether Kubernetes says that etcd doesn't run."""
+
+    name: str
+    voter: bool
+    healthy: bool
+    stopped: bool
+    leader: bool
+    node: str
+    version: str
+    message: str
+    answer: Answer | None
+
+
+class Health(NamedTuple):
+    """A cluster at one moment. `pods` is None if they couldn't be read, and `unasked` is why no member has answered."""
+
+    cluster: Json
+    operator: OperatorState
+    members: tuple[Member, ...]
+    pods: Mapping[str, Json] | None
+    unasked: str = ""
+
+    @property
+    def name(self) -> str:
+        """The name of the EtcdCluster."""
+        return clusters.name_of(self.cluster)
+
+    @property
+    def status(self) -> Json:
+        """What the operator has last written."""
+        return dict(self.cluster.get("status", {}))
+
+    @property
+    def answers(self) -> list[Answer]:
+        """What members have said."""
+        return [member.answer for member in self.members if member.answer is not None]
+
+    @property
+    def voters(self) -> list[Member]:
+        """The members that count toward the quorum."""
+        return [member for member in self.members if member.voter]
+
+    @property
+    def healthy(self) -> int:
+        """The number of healthy voters."""
+        return sum(member.healthy for member in self.voters)
+
+    @property
+    def has_quorum(self) -> bool | None:
+        """Whether there is a quorum; None if nothing current says so."""
+        if any(answer.reads for answer in self.answers):
+            return True
+        if sum(not member.stopped for member in self.voters) < quorum(len(self.voters)):
+            return False
+        if self.answers:
+            return None if any(answer.has_leader for answer in self.answers) else False
+        reported = {"True": True, "False": False}.get(clusters.condition(self.cluster, "HasQuorum").get("status", ""))
+        contradicted = reported and self.healthy < quorum(len(self.voters))
+        return None if self.operator.running is False or contradicted else reported
+
+    @property
+    def may_fail(self) -> int | None:
+        """How many more voters may fail; None without a known quorum."""
+        return max(self.healthy - quorum(len(self.voters)), 0) if self.has_quorum else None
+
+    @property
+    def leader(self) -> str | None:
+        """The leader's name."""
+        return next((member.name for member in self.members if member.leader and member.healthy), None)
+
+    @property
+    def alarms(self) -> list[str]:
+        """The alarms of etcd."""
+        said = [clusters.condition(self.cluster, kind).get("message", "") for kind in ("Available", "Degraded")]
+        reported = [name for name in ("CORRUPT", "NOSPACE") if any(name in message for message in said)]
+        return sorted({alarm for answer in self.answers for alarm in answer.alarms}) if self.answers else reported
+
+    @property
+    def revision(self) -> int | None:
+        """The highest revision that a member has, or that the operator has seen."""
+        known = [answer.revision for answer in self.answers]
+        known += [last["revision"]] if (last := self.status.get("lastKnownRevision")) else []
+        return max(known, default=None)
+
+    @property
+    def phase(self) -> str:
+        """The phase of the status, corrected by what was seen now."""
+        reported = str(self.status.get("phase", "Creating"))
+        if reported not in _BY_HEALTH:
+            return reported
+        if not self.has_quorum:
+            return "Unknown" if self.has_quorum is None else "NoQuorum"
+        degraded = clusters.condition(self.cluster, "Degraded")
+        refuted = bool(self.answers) and degraded.get("reason") in _VISIBLE_HERE
+        troubled = self.healthy < len(self.voters) or self.alarms or (degraded.get("status") == "True" and not refuted)
+        return "Degraded" if troubled else "Running"
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether the status describes an earlier spec."""
+        return bool(self.status.get("observedGeneration", 0) < self.cluster["metadata"]["generation"])
+
+    def warn(self) -> None:
+        """Print what limits the answer."""
+        self.operator.warn()
+        if self.unasked:
+            warn(f"the members couldn't be asked, so their state is from the operator's status: {self.unasked}")
+
+
+def read(kube: Kube, name: str) -> Health:
+    """Read a cluster of the user's namespace, and ask its members. Raises PluginError if there is none."""
+    with parallel() as pool:
+        operator = pool.submit(operator_state.read, kube)
+        pods = pool.submit(attempt, lambda: kube.list("pods", kube.namespace, labels=f"{CLUSTER}={name}"))
+        cluster = clusters.find(kube, name)
+    return ask(kube, cluster, operator.result(), pods.result())
+
+
+def ask(kube: Kube, cluster: Json, operator: OperatorState, pods: list[Json] | ApiError) -> Health:
+    """Ask the members that have a running Pod among `pods`."""
+    if isinstance(pods, ApiError):
+        return judge(cluster, operator, None, {})._replace(unasked=str(pods))
+    own = clusters.of_members(cluster, pods)
+    running = [entry["name"] for entry in _entries(cluster) if _runs(own.get(entry["name"]))]
+    return judge(cluster, operator, own, probe.ask(kube, clusters.namespace_of(cluster), running))
+
+
+def judge(
+    cluster: Json, operator: OperatorState, pods: Mapping[str, Json] | None, answers: Mapping[str, Answer | ApiError]
+) -> Health:
+    """Combine the sources. If no member answers, the way to them may be closed, so that proves nothing."""
+    reachable = any(isinstance(answer, Answer) for answer in answers.values())
+    members = tuple(
+        _member(cluster, entry, pods, answers.get(entry["name"]) if reachable else None) for entry in _entries(cluster)
+    )
+    return Health(cluster, operator, members, pods, "" if reachable else str(next(iter(answers.values()), "")))
+
+
+def _entries(cluster: Json) -> list[Json]:
+    return list(cluster.get("status", {}).get("members", ()))
+
+
+def _runs(pod: Json | None) -> bool:
+    statuses = () if pod is None else pod.get("status", {}).get("containerStatuses", ())
+    return any(each["name"] == "etcd" and "running" in each.get("state", {}) for each in statuses)
+
+
+def _member(cluster: Json, entry: Json, pods: Mapping[str, Json] | None, answer: Answer | ApiError | None) -> Member:
+    name, pod = entry["name"], (pods or {}).get(entry["name"])
+    joining = cluster["status"].get("membership", {}).get("joining", ())
+    voter = entry["role"] == "Voter" if "role" in entry else name not in joining
+    stopped = pods is not None and not _runs(pod)
+    reported = "" if entry.get("phase") == "Healthy" else entry.get("message") or entry.get("phase", "Unknown")
+    if isinstance(answer, Answer):
+        message = "" if answer.reads else "it confirms no read" if answer.has_leader else "it has no leader"
+    elif stopped:
+        message = reported or ("it has no Pod" if pod is None else "etcd doesn't run in its Pod")
+    elif answer is not None:
+        message = f"it doesn't respond: {answer}"
+    else:
+        message = reported or ("" if pod is None or clusters.is_ready(pod) else "its Pod is not ready")
+    said = answer if isinstance(answer, Answer) else None
+    return Member(
+        name=name,
+        voter=voter,
+        healthy=not message,
+        stopped=stopped,
+        leader=said.leads if said else entry.get("leader", False),
+        node=(pod or {}).get("spec", {}).get("nodeName") or entry.get("node", ""),
+        version=said.version if said else entry.get("version", ""),
+        message=message,
+        answer=said,
+    )
+
+
+def read_all(kube: Kube, *, everywhere: bool) -> tuple[list[Json], OperatorState, list[Json] | ApiError]:
+    """Return the clusters, the operator's state and all members' Pods. The number of requests is constant."""
+    namespace = None if everywhere else kube.namespace
+    with parallel() as pool:
+        operator = pool.submit(operator_state.read, kube)
+        pods = pool.submit(attempt, lambda: kube.list("pods", namespace, labels=CLUSTER))
+        found = kube.list("etcdclusters", namespace)
+    return found, operator.result(), pods.result()

@@ -1,0 +1,86 @@
+"""`defragment`, `pause` and `resume`. Each changes one annotation or field of the EtcdCluster."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.resources.ownership import DEFRAGMENT
+from kubectl_etcd import clusters, operator_state
+from kubectl_etcd import health as healths
+from kubectl_etcd.errors import PluginError
+from kubectl_etcd.follow import Progress, follow
+from kubectl_etcd.terminal import GOOD, Styled, say, warn
+from kubectl_etcd.units import size
+
+if TYPE_CHECKING:
+    from kubectl_etcd.kube import Json, Kube
+
+
+def set_paused(kube: Kube, name: str, *, paused: bool) -> None:
+    """Set spec.paused."""
+    cluster = clusters.find(kube, name)
+    operator_state.read(kube).warn()
+    if cluster["spec"].get("paused", False) == paused:
+        say(f"{name} is {'already' if paused else 'not'} paused")
+        return
+    kube.patch("etcdclusters", cluster, {"spec": {"paused": paused}})
+    say(f"etcdcluster.etcd-operator.dev/{name} {'paused' if paused else 'resumed'}")
+    if paused:
+        resume = clusters.typed(kube, cluster, "etcd", "resume", name)
+        say(f"etcd keeps running, but the operator repairs nothing until: {resume}")
+
+
+def annotate(kube: Kube, cluster: Json, key: str, value: str | None = None) -> str:
+    """Set an annotation, by default to a new value, and return that."""
+    value = value or f"{kube.now():%Y-%m-%dT%H:%M:%S.%fZ}"
+    kube.patch("etcdclusters", cluster, {"metadata": {"annotations": {key: value}}})
+    return value
+
+
+def defragment(kube: Kube, name: str, *, wait: bool, timeout: float) -> None:
+    """Request a defragmentation. With `wait`, raise PluginError unless it succeeds."""
+    health = healths.read(kube, name)
+    health.warn()
+    if health.cluster["spec"].get("paused") or health.healthy < len(health.voters) or not health.voters:
+        warn("members only restart while all are healthy and the cluster isn't paused")
+    if len(health.voters) == 1:
+        warn("clients can't connect while the only member restarts")
+    request = annotate(kube, health.cluster, DEFRAGMENT)
+    free = (
+        f": about {size(sum(each.size - each.in_use for each in health.answers))} can be freed"
+        if health.answers
+        else ""
+    )
+    say(f"defragmentation of {name} requested{free}")
+    if not wait:
+        return
+
+    def current() -> Json:
+        return kube.get("etcdclusters", kube.namespace, name)
+
+    follow(
+        lambda: progress(current(), request),
+        timeout=timeout,
+        later=clusters.typed(kube, health.cluster, "etcd", "why", name),
+    )
+    freed = current()["status"]["maintenance"]["defragmentation"].get("freedBytes", 0)
+    say(Styled("Defragmented.", GOOD), f" {size(freed)} were freed on all members together.")
+    if "NOSPACE" in health.alarms and "maintenance" not in health.cluster["spec"]:
+        say("To clear NOSPACE: ", clusters.typed(kube, health.cluster, "etcd", "ctl", name, "--", "alarm", "disarm"))
+
+
+def progress(cluster: Json, request: str) -> Progress:
+    """Return how far the round for this value of the annotation is. Raises PluginError if it has failed."""
+    status = cluster.get("status", {})
+    saved, plan = status.get("maintenance", {}), status.get("plan", {})
+    # A later request replaces this one, and its round serves both.
+    if saved.get("lastRequest") not in {request, cluster["metadata"].get("annotations", {}).get(DEFRAGMENT, request)}:
+        return Progress(0, "waiting", f"not begun: {plan.get('message', 'the operator has not seen the cluster')}")
+    last = saved.get("defragmentation", {})
+    if "failure" in last:
+        raise PluginError(f"the defragmentation ended early: {last['failure']}")
+    if "finishedAt" in last:
+        return Progress(1, "done", "all members are done")
+    total = max(len(status.get("members", ())), 1)
+    left = len({*last.get("pending", ()), *filter(None, [last.get("current", {}).get("member")])})
+    return Progress(min(max(1 - left / total, 0), 0.95), "defragmenting", plan.get("message", ""))

@@ -1,0 +1,151 @@
+"""The commands that only read. Each imports its module after `connect`, while kubectl starts."""
+
+from __future__ import annotations
+
+import click
+
+from kubectl_etcd import options
+from kubectl_etcd.options import Command, connect
+
+
+@click.command(cls=Command)
+@options.optional_name
+@options.everywhere
+@click.option("-w", "--watch", is_flag=True, help="Keep showing it.")
+@options.output
+def status(name: str | None, *, everywhere: bool, watch: bool, output: str | None) -> None:
+    """Is it healthy? Without NAME: which clusters need me?"""  # noqa: D400
+    if name and everywhere:
+        raise click.UsageError("use NAME with -n, or -A without a name")
+    kube = connect()
+    from kubectl_etcd import health, status
+
+    def read() -> list[health.Health]:
+        return [health.read(kube, name)] if name else status.read_many(kube, everywhere=everywhere)
+
+    def show(found: list[health.Health]) -> None:
+        if name:
+            status.show_one(kube, found[0], output)
+        else:
+            status.show_many(kube, found, output, everywhere=everywhere)
+
+    if watch:
+        from kubectl_etcd.watch import watch as keep_showing
+
+        keep_showing(read, show, output)
+    show(read())
+
+
+@click.command(cls=Command)
+@options.name
+@options.output
+def why(name: str, output: str | None) -> None:
+    """Say why nothing happens, and what to type now."""
+    kube = connect()
+    from kubectl_etcd.why import show
+
+    show(kube, name, output)
+
+
+@click.command(cls=Command)
+@options.name
+@click.option("--since", metavar="TIME", help="Such as 12h, or 2026-12-17T22:00Z.")
+@click.option("--warnings", is_flag=True, help="Only what went wrong.")
+@options.output
+def events(name: str, *, since: str | None, warnings: bool, output: str | None) -> None:
+    """Show what happened to a cluster, its members, backups and restores."""
+    kube = connect()
+    from kubectl_etcd.events import show
+
+    show(kube, name, output, since=since, warnings=warnings)
+
+
+@click.command("what-if", cls=Command)
+@options.optional_name
+@click.option("--drain", metavar="NODE", multiple=True, help="Drain this node. Repeat it for several.")
+@click.option("--lose-node", metavar="NODE", multiple=True, help="This node stops.")
+@click.option("--lose-zone", metavar="ZONE", multiple=True, help="All nodes of this zone stop.")
+@click.option("-f", "--filename", metavar="FILE", help="Apply this manifest; - for standard input.")
+@click.option("--replicas", type=int, help="Set spec.replicas of NAME.")
+@click.option("--version", help="Set spec.version of NAME.")
+@options.everywhere
+@options.output
+def what_if(
+    name: str | None,
+    *,
+    drain: tuple[str, ...],
+    lose_node: tuple[str, ...],
+    lose_zone: tuple[str, ...],
+    filename: str | None,
+    replicas: int | None,
+    version: str | None,
+    everywhere: bool,
+    output: str | None,
+) -> int:
+    """Predict a drain, the loss of a node or zone, or a change of the spec.
+
+    It changes nothing. The exit code is 3 if a cluster would stop serving, or if the change would not go through.
+    """
+    spec = {key: value for key, value in (("replicas", replicas), ("version", version)) if value is not None}
+    if sum(map(bool, (drain, lose_node + lose_zone, filename, spec))) != 1:
+        raise click.UsageError("ask one question: --drain, --lose-node or --lose-zone, -f, or --replicas or --version")
+    if spec and not name:
+        raise click.UsageError("--replicas and --version need the cluster's NAME")
+    if everywhere and (name or filename):
+        raise click.UsageError("-A doesn't go with NAME or -f")
+    kube = connect()
+    from kubectl_etcd import what_if
+
+    if filename:
+        return what_if.show(what_if.of_file(kube, name, filename), output)
+    if spec and name:
+        return what_if.show(what_if.of_fields(kube, name, spec), output)
+    found = what_if.of_nodes(
+        kube, name, everywhere=everywhere, drain=bool(drain), nodes=drain + lose_node, zones=lose_zone
+    )
+    return what_if.show(found, output)
+
+
+@click.command(cls=Command)
+@options.name
+@options.output
+def backups(name: str, output: str | None) -> None:
+    """List the backups, and what a restore would lose now."""
+    kube = connect()
+    from kubectl_etcd.backups import show
+
+    show(kube, name, output)
+
+
+@click.command(cls=Command)
+@options.name
+@click.option("--prefix", default="", help="Only keys that begin with this.")
+@click.option(
+    "--depth", type=click.IntRange(1, 100), default=2, show_default=True, help="The parts of a key that count."
+)
+@click.option("--top", type=click.IntRange(1), default=20, show_default=True, help="The number of prefixes to show.")
+@options.local
+@options.output
+def space(name: str, *, prefix: str, depth: int, top: int, local: bool, output: str | None) -> None:
+    """Show which prefixes take the space.
+
+    It reads all values from one member to measure them, and shows none.
+    """
+    kube = connect()
+    from kubectl_etcd.space import show
+
+    show(kube, name, output, prefix=prefix, depth=depth, top=top, local=local)
+
+
+@click.command(cls=Command)
+@options.name
+@click.option("--file", metavar="FILE", help="Default: NAME-report-TIME.tar.gz.")
+def report(name: str, file: str | None) -> None:
+    """Write an archive for a bug report, without secrets or values."""
+    kube = connect()
+    from kubectl_etcd.report import write
+
+    write(kube, name, file)
+
+
+COMMANDS = (status, why, events, what_if, backups, space, report)

@@ -1,0 +1,187 @@
+"""`restore`: lists the options, or writes an EtcdRestore and follows it."""
+
+from __future__ import annotations
+
+import re
+import sys
+from itertools import count
+from typing import TYPE_CHECKING
+
+from etcd_operator.api import API_VERSION
+from etcd_operator.api.restore import FINAL_PHASES
+from kubectl_etcd import clusters, restore_sources
+from kubectl_etcd.clusters import name_of, namespace_of
+from kubectl_etcd.errors import ApiError, NotFoundError, PluginError, nearest
+from kubectl_etcd.follow import Progress, follow
+from kubectl_etcd.kube import attempt
+from kubectl_etcd.terminal import BOLD, DIM, GOOD, WARN, Styled, document, say, table, warn
+from kubectl_etcd.units import span
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from kubectl_etcd.health import Health
+    from kubectl_etcd.kube import Json, Kube
+    from kubectl_etcd.restore_sources import Source
+
+_SHARES = {"Preparing": 0.1, "Stopping": 0.5, "Restoring": 0.55, "Starting": 0.8, "Complete": 1.0}
+
+
+def show_options(kube: Kube, health: Health, output: str | None) -> None:
+    """Print each way with its loss and its command, or why it is closed."""
+    ways: dict[str, Callable[[], Source]] = {
+        "--from-volumes": lambda: restore_sources.from_volumes(kube, health, None),
+        "--from-backup": lambda: restore_sources.from_backup(
+            kube, health, restore_sources.LATEST, before=None, store=None
+        ),
+        "--undo": lambda: restore_sources.undo(kube, health, None),
+    }
+    options = [_option(kube, health, flag, way) for flag, way in ways.items()]
+    plan = health.status.get("recovery", {}).get("plan", "")
+    if output:
+        document({"phase": health.phase, "options": options, "recovery": plan or None}, output)
+        return
+    say(Styled(health.name, BOLD), f" is {health.phase}, with {health.healthy} of {len(health.voters)} voters healthy.")
+    # The operator's numbered ways out name fields of the status. Those without such a field are no restores.
+    for line in plan.splitlines():
+        if "(status.recovery." not in line and "No EtcdBackup" not in line:
+            say("  ", re.sub(r"^\d\. ", "", line))
+    for option in options:
+        say()
+        if option["possible"] is not True:
+            verdict = "is not possible" if option["possible"] is False else "couldn't be checked"
+            say(Styled(f"{option['flag']} {verdict}: {option['message']}", DIM))
+            continue
+        say("$ ", Styled(option["command"], BOLD))
+        rows = (("Source", option["source"]), ("Lost", option["lost"]), ("Takes", f"roughly {span(option['seconds'])}"))
+        table(rows, indent="  ")
+
+
+def _option(kube: Kube, health: Health, flag: str, way: Callable[[], Source]) -> Json:
+    try:
+        source = way()
+    except PluginError as error:
+        return {"flag": flag, "possible": None if isinstance(error, ApiError) else False, "message": str(error)}
+    command = clusters.typed(kube, health.cluster, "etcd", "restore", health.name, flag)
+    return {
+        "flag": flag,
+        "possible": True,
+        "command": command,
+        "source": source.description,
+        "lost": source.lost,
+        "seconds": source.seconds,
+    }
+
+
+def manifest(kube: Kube, health: Health, source: Source, *, settings: Json, of_backup: Json) -> Json:
+    """Return the EtcdRestore, under a name that is free. `settings` and `of_backup` are optional fields.
+
+    Raises PluginError if another one hasn't ended.
+    """
+    cluster = health.cluster
+    cluster_id = health.status.get("clusterID") or source.spec.get("volumes", {}).get("clusterID")
+    if not cluster_id:
+        raise PluginError(
+            f"{health.name} has not started yet: a new cluster starts from a backup with spec.bootstrap.restore"
+        )
+    existing = kube.list("etcdrestores", namespace_of(cluster))
+    for other in existing:
+        if other["spec"]["clusterName"] == health.name and other.get("status", {}).get("phase") not in FINAL_PHASES:
+            watch, cancel = (
+                clusters.typed(kube, cluster, verb, "etcdrestore", name_of(other)) for verb in ("get", "delete")
+            )
+            raise PluginError(
+                f"EtcdRestore {name_of(other)} has not ended.\nTo follow it: {watch} --watch\nTo cancel it: {cancel}"
+            )
+    spec = {"clusterName": health.name, "clusterID": cluster_id, **source.spec, **settings}
+    if "backup" in spec:
+        spec["backup"] = _with_key(kube, cluster, spec["backup"] | of_backup)
+    first, taken = f"{health.name}-{cluster_id[:8]}-{source.suffix}", set(map(name_of, existing))
+    name = next(name for number in count(1) if (name := first if number == 1 else f"{first}-{number}") not in taken)
+    about = {"name": name, "namespace": namespace_of(cluster)}
+    return {"apiVersion": API_VERSION, "kind": "EtcdRestore", "metadata": about, "spec": spec}
+
+
+def _with_key(kube: Kube, cluster: Json, backup: Json) -> Json:
+    """Check the store, and add the private key with which the cluster was first restored."""
+    namespace, name = namespace_of(cluster), backup["storeName"]
+    store = attempt(lambda: kube.get("etcdbackupstores", namespace, name))
+    if isinstance(store, NotFoundError):
+        hint = nearest(name, map(name_of, kube.list("etcdbackupstores", namespace)))
+        raise PluginError(f'there is no EtcdBackupStore "{name}" in namespace {namespace}.{hint}')
+    if isinstance(store, ApiError) or "encryption" not in store["spec"] or "identitySecretName" in backup:
+        return backup
+    if secret := cluster["spec"].get("bootstrap", {}).get("restore", {}).get("identitySecretName"):
+        return backup | {"identitySecretName": secret}
+    warn(f"the store {name} encrypts its backups: add --identity-secret, with the private key in its identity.txt")
+    return backup
+
+
+def describe(health: Health, source: Source, restore: Json) -> None:
+    """Print what the restore will do, to standard error."""
+    stops_first = restore["spec"].get("stopFirst") or source.suffix == "from-volumes"
+    outage = (
+        "clients can't connect meanwhile"
+        if stops_first or not health.has_quorum
+        else "the cluster serves until the data is ready"
+    )
+    say("Restore ", Styled(f"{namespace_of(health.cluster)}/{health.name}", BOLD), err=True)
+    rows = (
+        ("Source", source.description),
+        ("Lost", Styled(source.lost, WARN)),
+        ("Takes", f"roughly {span(source.seconds)}; {outage}"),
+        ("Kept", "the name, the Service, the client Secret and the old volumes"),
+    )
+    table(rows, indent="  ", err=True)
+    if health.cluster["spec"].get("paused") or not health.cluster["spec"]["replicas"]:
+        warn(f"{health.name} is paused or has 0 replicas: the restore waits until you change that")
+
+
+def confirm(name: str) -> None:
+    """Ask for the cluster's name. Raises PluginError for any other answer."""
+    say("Type the cluster's name to continue:", err=True, end=" ")
+    answer = sys.stdin.readline()
+    if not sys.stdin.isatty() or not answer:
+        say(err=True)
+    if answer.strip() != name:
+        raise PluginError(f'the answer was not "{name}", so nothing was changed. In a script, use --yes')
+
+
+def start(kube: Kube, health: Health, restore: Json, output: str | None, *, wait: bool, timeout: float) -> None:
+    """Create the EtcdRestore. With `wait`, follow it, and raise PluginError unless it completes."""
+    restore = kube.create("etcdrestores", restore)
+    name = name_of(restore)
+    say(f"etcdrestore.etcd-operator.dev/{name} created", err=bool(output))
+
+    def current() -> Json:
+        try:
+            return kube.get("etcdrestores", namespace_of(restore), name)
+        except NotFoundError:
+            raise PluginError(f"EtcdRestore {name} was deleted, which cancels it") from None
+
+    if wait:
+        later = clusters.typed(kube, health.cluster, "get", "etcdrestore", name, "--watch")
+        follow(lambda: progress(current()), timeout=timeout, later=later)
+        restore = current()
+    if output:
+        document(restore, output)
+    elif wait:
+        say(Styled("Restored.", GOOD), f" Clients can connect. Lost: {restore['status'].get('lost', 'unknown')}.")
+        if "volumes" not in restore["spec"] or restore["spec"]["volumes"]["clusterID"] != restore["spec"]["clusterID"]:
+            say(
+                "To go back: ",
+                Styled(clusters.typed(kube, health.cluster, "etcd", "restore", health.name, "--undo"), BOLD),
+            )
+
+
+def progress(restore: Json) -> Progress:
+    """Return how far a restore is. Raises PluginError if it was rejected."""
+    status = restore.get("status", {})
+    phase, stage = status.get("phase", "Pending"), status.get("progress", "")
+    if phase == "Rejected":
+        raise PluginError(f"the restore was rejected, and nothing was changed: {status.get('message', '')}")
+    percent = re.search(r"(\d+)%", stage)
+    share = _SHARES.get(phase, 0) + (min(int(percent[1]), 100) / 100 * 0.2 if percent and phase != "Starting" else 0)
+    if clusters.condition(restore, "Blocked").get("status") == "True" or phase == "Pending":
+        return Progress(share, stage or phase, f"{phase}: {status.get('message', 'the operator has not begun')}")
+    return Progress(share, stage, f"{phase}: {re.sub(r' *[0-9]+%', '', stage)}")

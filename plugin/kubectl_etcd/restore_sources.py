@@ -1,0 +1,169 @@
+"""The sources of a restore: what each loses, and how long it takes."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import TYPE_CHECKING, NamedTuple
+
+from etcd_operator.etcd.quorum import quorum
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
+from etcd_operator.resources.quantity import whole_number
+from kubectl_etcd import backups, clusters
+from kubectl_etcd.clusters import label, name_of
+from kubectl_etcd.errors import PluginError, nearest
+from kubectl_etcd.units import moment, seconds_of
+
+if TYPE_CHECKING:
+    from kubectl_etcd.health import Health
+    from kubectl_etcd.kube import Json, Kube
+
+LATEST = "latest"
+
+# Rounded from docs/benchmarks.md#restores.
+_BACKUP_SECONDS, _VOLUME_SECONDS, _SECONDS_PER_GIB = 25, 40, 30
+
+
+class Source(NamedTuple):
+    """`spec` has the source's part of the EtcdRestore, and `suffix` ends its name. `seconds` is an estimate."""
+
+    suffix: str
+    spec: Json
+    description: str
+    lost: str
+    seconds: int
+
+
+def from_backup(kube: Kube, health: Health, wanted: str, *, before: str | None, store: str | None) -> Source:
+    """Return the source for the name of an EtcdBackup, a path or LATEST. Raises PluginError."""
+    cluster = health.cluster
+    known = backups.read(kube, cluster)
+    matching = [each for each in known if wanted in {name_of(each), each["status"].get("path")}]
+    if wanted == LATEST and not matching:
+        return _of_backup(kube, health, _newest(backups.usable(cluster, known), before, kube.now()), store)
+    if matching:
+        return _of_backup(kube, health, matching[-1], store)
+    if "/" not in wanted and store is None:
+        hint = nearest(wanted, map(name_of, known))
+        raise PluginError(f'{health.name} has no EtcdBackup "{wanted}".{hint} For a file in a store, add --store.')
+    store = store or cluster["spec"].get("backup", {}).get("storeName")
+    if store is None:
+        raise PluginError(f"{health.name} has no spec.backup: name the EtcdBackupStore with --store")
+    lost = "all writes that this file lacks. No EtcdBackup describes it, so its age is unknown"
+    spec = {"backup": {"storeName": store, "path": wanted}}
+    return Source(
+        "from-backup", spec, f"{wanted} in the store {store}", lost, _estimate(_BACKUP_SECONDS, _size(health))
+    )
+
+
+def _newest(good: list[Json], before: str | None, now: datetime) -> Json:
+    """A backup counts from when the store had it, so it has no write after `before`."""
+    if not good:
+        raise PluginError(
+            "no EtcdBackup of this cluster can be restored. `etcd-backup list` shows the paths in a store"
+        )
+    limit = None if before is None else moment(before, now)
+    earlier = [each for each in good if limit is None or datetime.fromisoformat(backups.time_of(each)) < limit]
+    if not earlier:
+        raise PluginError(f"no backup is from before {before}: the oldest is from {backups.time_of(good[0])}")
+    return earlier[-1]
+
+
+def _of_backup(kube: Kube, health: Health, backup: Json, store: str | None) -> Source:
+    status, result = backup["status"], backups.result_of(backup)
+    if status.get("phase") != "Complete":
+        raise PluginError(
+            f"{name_of(backup)} is {status.get('phase', 'new')}, not Complete: {status.get('message', '')}"
+        )
+    tested = {"Passed": "passed its restore test", "Failed": "FAILED its restore test"}.get(result, "not tested")
+    measured = seconds_of(status.get("restoreTest", {}).get("duration") or "0")
+    store = store or status.get("storeName") or health.cluster["spec"].get("backup", {}).get("storeName")
+    return Source(
+        suffix="from-backup",
+        spec={"backup": {"storeName": store, "path": status["path"]}},
+        description=f"the backup {name_of(backup)} ({status.get('size', 'size unknown')}, {tested})",
+        lost=backups.loss(health, backup, kube.now()),
+        seconds=max(_estimate(_BACKUP_SECONDS, whole_number(status.get("size", "0"))), _BACKUP_SECONDS + measured),
+    )
+
+
+def from_volumes(kube: Kube, health: Health, claim: str | None) -> Source:
+    """Return the source for the cluster's own volumes, or those of a deleted EtcdCluster. Raises PluginError."""
+    rolled_back = health.status.get("phase") == "RolledBack"
+    if health.has_quorum and not rolled_back and health.status.get("clusterID"):
+        raise PluginError(
+            f"a quorum of {health.name} serves with all data of its volumes: nothing needs to be restored"
+        )
+    claims = _claims(kube, health)
+    cluster_id = health.status.get("clusterID") or _earlier_id(claims, claim)
+    names = _with_id(claims, cluster_id, claim)
+    if not names:
+        raise PluginError(f"no claim has data of cluster {cluster_id}: use --from-backup")
+    voters = [member for member in health.voters if member.name in names]
+    answering = [member for member in voters if member.answer is not None]
+    if rolled_back:
+        lost = "the writes since the rollback. Those that it dropped return if a volume has them"
+    elif claim is None and health.voters and len(answering) >= quorum(len(health.voters)):
+        lost = "nothing, if the logs of a majority can be read"
+    elif claim is None and (len(voters) >= quorum(len(health.voters)) or not health.voters):
+        lost = "nothing if a majority of the volumes can be read, otherwise possibly the last writes"
+    else:
+        lost = "the last writes, if only the other members had them"
+    return _of_volumes(health, "from-volumes", cluster_id, names, claim, lost)
+
+
+def undo(kube: Kube, health: Health, claim: str | None) -> Source:
+    """Return the source for the volumes that the last restore has replaced. Raises PluginError."""
+    replaced = health.status.get("membership", {}).get("replaced")
+    if not replaced:
+        raise PluginError(f"no restore has replaced {health.name}, so there is nothing to undo")
+    cluster_id = replaced[-1]["clusterID"]
+    names = _with_id(_claims(kube, health), cluster_id, claim)
+    if not names:
+        raise PluginError(
+            f"the volumes from before the last restore (cluster {cluster_id}) are deleted: use --from-backup"
+        )
+    lost, first = "all writes since the last restore", health.status.get("restore", {}).get("newRevision")
+    if first and health.revision is not None and health.revision >= first:
+        lost += f", at least {health.revision - first:,} revisions"
+    return _of_volumes(health, "undo", cluster_id, names, claim, lost)
+
+
+def _of_volumes(health: Health, suffix: str, cluster_id: str, names: list[str], claim: str | None, lost: str) -> Source:
+    spec = {"volumes": {"clusterID": cluster_id} | ({"claimName": claim} if claim else {})}
+    which = (
+        f"the volume {claim or names[0]}" if claim or not names[1:] else f"the best of the volumes {', '.join(names)}"
+    )
+    return Source(suffix, spec, which, lost, _estimate(_VOLUME_SECONDS, _size(health)))
+
+
+def _claims(kube: Kube, health: Health) -> list[Json]:
+    found = clusters.labelled(kube, "persistentvolumeclaims", health.cluster)
+    there = (each for each in found if each.get("status", {}).get("phase") != "Lost")
+    return [each for each in there if "deletionTimestamp" not in each["metadata"]]
+
+
+def _with_id(claims: list[Json], cluster_id: str, wanted: str | None) -> list[str]:
+    names = [name_of(each) for each in claims if label(each, CLUSTER_ID) == cluster_id]
+    if wanted is not None and wanted not in names:
+        raise PluginError(f'"{wanted}" is not a claim with data of cluster {cluster_id}.{nearest(wanted, names)}')
+    return names
+
+
+def _earlier_id(claims: list[Json], wanted: str | None) -> str:
+    """Return the ID on the claims of a deleted EtcdCluster, without those that one of its restores had replaced."""
+    named = [each for each in claims if name_of(each) == wanted]
+    current = named or [each for each in claims if not is_replaced(label(each, CLUSTER_UID))]
+    found = sorted({label(each, CLUSTER_ID) for each in current} - {""})
+    if not found:
+        raise PluginError("the cluster has not started yet, and no claim has the ID of an earlier one")
+    if found[1:]:
+        raise PluginError(f"the claims are of several clusters ({', '.join(found)}): choose one with --claim")
+    return found[0]
+
+
+def _size(health: Health) -> int:
+    return max((each.size for each in health.answers), default=health.status.get("sizing", {}).get("databaseBytes", 0))
+
+
+def _estimate(fixed: int, size: int) -> int:
+    return fixed + _SECONDS_PER_GIB * size // 2**30

@@ -1,0 +1,110 @@
+"""`space`: which prefixes take the space. It reads all values from one member to measure them, and shows none."""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from kubectl_etcd import clusters, etcdctl
+from kubectl_etcd import health as healths
+from kubectl_etcd.terminal import BOLD, Styled, document, say, table
+from kubectl_etcd.units import count, size
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+
+    from kubectl_etcd.kube import Json, Kube
+
+_FIRST_PAGE, _LARGEST_PAGE, _PAGE_BYTES = 32, 4096, 16 * 2**20
+_WORTH_FREEING = 2**20
+
+
+def show(kube: Kube, name: str, output: str | None, *, prefix: str, depth: int, top: int, local: bool) -> None:
+    """Print the largest prefixes, and what else is in the file."""
+    health = healths.read(kube, name)
+    health.warn()
+    member = etcdctl.choose_member(health, None)
+    line = etcdctl.command(kube, health, member, local=local)
+
+    def page(start: str, limit: int) -> list[Json]:
+        flags = ("--from-key", f"--limit={limit}", "--consistency=s", "--write-out=json", "--command-timeout=60s")
+        return list(json.loads(etcdctl.output([*line, "get", *flags, "--", start])).get("kvs", ()))
+
+    groups = by_prefix(
+        scan(page, prefix.encode(errors="surrogateescape")), len(prefix.encode(errors="surrogateescape")), depth
+    )
+    live, keys = (sum(each[field] for each in groups) for field in ("bytes", "keys"))
+    said = next(each.answer for each in health.members if each.name == member)
+    if output:
+        file = said and {"sizeBytes": said.size, "inUseBytes": said.in_use, "quotaBytes": said.quota}
+        document({"member": member, "keys": keys, "bytes": live, "file": file, "prefixes": groups[:top]}, output)
+        return
+    rows = [
+        (each["prefix"], f"{each['keys']:,}", size(each["bytes"]), f"{each['bytes'] / live:.0%}", f"{each['writes']:,}")
+        for each in groups[:top]
+    ]
+    if rows:
+        table(rows, header=("PREFIX", "KEYS", "SIZE", "SHARE", "WRITES"))
+        say(f"… and {len(groups) - top:,} more" if groups[top:] else "")
+    say(f"{count(keys, 'key')} with {size(live)}, read from {member}.")
+    if said and not prefix:
+        history, free = max(said.in_use - live, 0), said.size - said.in_use
+        parts = f"{size(history)} of old revisions and overhead, {size(free)} free"
+        say(f"Its file has {size(said.size)} of {size(said.quota)}: {parts}.")
+        if history > max(live, _WORTH_FREEING):
+            compact = clusters.typed(kube, health.cluster, "etcd", "ctl", name, "--", "compact", str(said.revision))
+            say("To drop old revisions, if no application needs them: ", Styled(compact, BOLD))
+        if history + free > max(live, _WORTH_FREEING):
+            say(
+                "To give free space back: ",
+                Styled(clusters.typed(kube, health.cluster, "etcd", "defragment", name), BOLD),
+            )
+
+
+def scan(page: Callable[[str, int], list[Json]], prefix: bytes) -> Iterator[tuple[bytes, int, int]]:
+    """Yield each key with `prefix` once, with its bytes and its number of writes.
+
+    `page` returns up to a number of keys from a first one on. A command line can't carry every byte. So a page starts
+    at the printable beginning of the last key, and grows if it has nothing new.
+    """
+    last, limit = b"", _FIRST_PAGE
+    while True:
+        found = page(re.split(rb"[^ -~]", last or prefix)[0].decode(), limit)
+        before, total = last, 1
+        for each in found:
+            key, value = base64.b64decode(each["key"]), each.get("value", "")
+            length = len(key) + len(value) * 3 // 4 - value[-2:].count("=")
+            total += length
+            if key > prefix and not key.startswith(prefix):
+                return
+            if key > last and key.startswith(prefix):
+                last = key
+                yield key, length, each.get("version", 1)
+        if len(found) < limit:
+            return
+        repeated = sum(base64.b64decode(each["key"]) <= before for each in found) if last != before else limit
+        limit = max(min(limit * 4, limit * _PAGE_BYTES // total, _LARGEST_PAGE), 2 * repeated, 2)
+
+
+def by_prefix(keys: Iterable[tuple[bytes, int, int]], skip: int, depth: int) -> list[Json]:
+    """Add up keys by their first `depth` parts after `skip` bytes, largest first. Slashes separate the parts."""
+    folders = re.compile(rb"/*(?:[^/]+/+){1,%d}" % depth)
+    sizes, numbers, writes = Counter[bytes](), Counter[bytes](), Counter[bytes]()
+    for key, length, version in keys:
+        found = folders.match(key, skip)
+        group = key[: found.end()] if found else key
+        sizes[group] += length
+        numbers[group] += 1
+        writes[group] += version
+    return [
+        {
+            "prefix": group.decode(errors="backslashreplace"),
+            "keys": numbers[group],
+            "bytes": total,
+            "writes": writes[group],
+        }
+        for group, total in sizes.most_common()
+    ]

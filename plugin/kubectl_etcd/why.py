@@ -1,0 +1,87 @@
+"""`why`: what keeps the operator from acting, and what to type next."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.restore import FINAL_PHASES
+from kubectl_etcd import clusters
+from kubectl_etcd import health as healths
+from kubectl_etcd.errors import ApiError
+from kubectl_etcd.findings import RUNBOOKS, Finding, findings
+from kubectl_etcd.kube import attempt
+from kubectl_etcd.terminal import BAD, BOLD, DIM, GOOD, WARN, Styled, document, say, warn
+from kubectl_etcd.units import age
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from kubectl_etcd.health import Health
+    from kubectl_etcd.kube import Json, Kube
+
+
+def show(kube: Kube, name: str, output: str | None) -> None:
+    """Print each problem with its commands and its runbook."""
+    health = healths.read(kube, name)
+    health.warn()
+    found = [
+        *_of_operator(kube, health),
+        *(_entry(kube, health, each) for each in (*findings(health), *_restores(kube, health))),
+    ]
+    plan = health.status.get("plan")
+    if output:
+        document({"name": name, "plan": plan, "findings": found, "operator": health.operator.document()}, output)
+        return
+    if plan and plan["action"] not in {"Blocked", "Paused"}:
+        since = f" for {age(plan['since'], kube.now())}" if "since" in plan else ""
+        say("The operator's last plan: ", Styled(plan["action"], BOLD), f"{since}, {plan['message']}")
+        say()
+    for each in found:
+        say(Styled(each["reason"], BAD if each["urgent"] else WARN), f": {each['message']}")
+        for command in each["commands"]:
+            say("  $ ", Styled(command, BOLD))
+        if each["runbook"]:
+            say("  ", Styled(each["runbook"], DIM))
+        say()
+    if not found:
+        confirmed = health.operator.running
+        say(Styled("Nothing needs you.", GOOD) if confirmed else "Nothing is known that needs you.")
+
+
+def _of_operator(kube: Kube, health: Health) -> Iterator[Json]:
+    lease, flags = health.operator.lease, kube.kubectl.flags
+    where = ("-n", clusters.namespace_of(lease)) if lease else ("-A",)
+    look = " ".join(("kubectl get pods -l app.kubernetes.io/name=etcd-operator", *where, *flags))
+    entry = {"urgent": True, "commands": [look], "runbook": ""}
+    if health.operator.running is False:
+        yield {
+            "reason": "OperatorDown",
+            "message": "no replica of the operator holds its Lease. etcd runs without it",
+        } | entry
+    elif health.is_behind:
+        words = (
+            "the operator hasn't seen the current spec. If that lasts, check that it runs and watches this namespace"
+        )
+        yield {"reason": "SpecNotSeen", "message": words} | entry
+
+
+def _restores(kube: Kube, health: Health) -> Iterator[Finding]:
+    restores = attempt(lambda: clusters.naming(kube, "etcdrestores", health.cluster))
+    if isinstance(restores, ApiError):
+        warn(f"restores are left out: {restores}")
+        return
+    for restore in restores:
+        name, status = clusters.name_of(restore), restore.get("status", {})
+        if status.get("phase") not in FINAL_PHASES:
+            words = f"EtcdRestore {name} is {status.get('phase', 'new')}: {status.get('message', 'it has not begun')}"
+            go_on = f'patch etcdrestore {name} --type=merge -p {{"spec":{{"paused":false}}}}'
+            command = go_on if restore["spec"].get("paused") else f"get etcdrestore {name} -o wide --watch"
+            yield Finding("Restore", words, urgent=False, commands=(command,), runbook="ClusterLost")
+
+
+def _entry(kube: Kube, health: Health, finding: Finding) -> Json:
+    commands = (each.replace("NAME", health.name).split() for each in finding.commands)
+    return finding._asdict() | {
+        "commands": [clusters.typed(kube, health.cluster, *words) for words in commands],
+        "runbook": finding.runbook and f"{RUNBOOKS}/{finding.runbook}.md",
+    }

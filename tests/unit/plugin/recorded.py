@@ -1,0 +1,81 @@
+"""A cluster of three members as the operator has really left it, and what its members would answer."""
+
+import json
+from copy import deepcopy
+from datetime import UTC, datetime
+from pathlib import Path
+from types import SimpleNamespace
+
+from kubectl_etcd import health as healths
+from kubectl_etcd.errors import ApiError, NotFoundError
+from kubectl_etcd.operator_state import OperatorState
+from kubectl_etcd.probe import Answer
+
+_STABLE = json.loads((Path(__file__).parents[2] / "releases" / "9c6c27b" / "clusters.json").read_text())["stable"]
+
+LEADER, FIRST, SECOND = "orders-6t9pn", "orders-crlnn", "orders-phhh4"
+NODE_OF = {FIRST: "etcd-operator-1", SECOND: "etcd-operator-2", LEADER: "etcd-operator-3"}
+CLUSTER_ID, UID = "8e2b2c2701c29799", _STABLE["EtcdCluster"]["metadata"]["uid"]
+NOW = datetime(2026, 12, 26, 12, tzinfo=UTC)
+UP, DOWN = OperatorState(running=True), OperatorState(running=False, message="the operator has not run for 5m")
+SILENT = ApiError("no answer within 3s")
+
+
+def objects():
+    """Return the objects by kind."""
+    return deepcopy(_STABLE)
+
+
+def answer(**changes):
+    """Return the answer of a healthy follower."""
+    return Answer(
+        reads=True, has_leader=True, version="3.6.16", size=2**20, quota=2**29, revision=50, applied=9
+    )._replace(**changes)
+
+
+def a_health(found=None, *, operator=UP, answers=None, without_pods=()):
+    """Return the health of `found`. `answers` replace those of some members."""
+    found = found or objects()
+    pods = {pod["metadata"]["name"]: pod for pod in found["Pod"] if pod["metadata"]["name"] not in without_pods}
+    said = {name: answer(leads=name == LEADER) for name in pods} | (answers or {})
+    return healths.judge(found["EtcdCluster"], operator, pods, said)
+
+
+def a_backup(name, at, revision=40, test="Passed", **status):
+    """Return a complete EtcdBackup. `at` is the time of day."""
+    time = f"2026-12-26T{at}:00Z"
+    fields = {"phase": "Complete", "path": f"shop/orders/{UID}/{name}", "storeName": "prod", "createdAt": time}
+    fields |= {"clusterID": CLUSTER_ID, "clusterUID": UID, "revision": revision, "size": "2Gi"}
+    return {
+        "kind": "EtcdBackup",
+        "metadata": {"name": name, "creationTimestamp": time},
+        "spec": {"clusterName": "orders"},
+        "status": fields | {"restoreTest": {"result": test}} | status,
+    }
+
+
+class FakeKube:
+    """Serves `resources` by their plural. An error in their place is raised."""
+
+    namespace, lease = _STABLE["EtcdCluster"]["metadata"]["namespace"], "etcd-operator"
+    kubectl = SimpleNamespace(given_namespace=None, flags=())
+
+    def __init__(self, **resources):
+        self.resources = resources
+
+    def now(self):
+        """Return NOW."""
+        return NOW
+
+    def list(self, resource, _namespace, **_selectors):
+        """Return all objects of the resource."""
+        if isinstance(found := self.resources.get(resource, []), Exception):
+            raise found
+        return found
+
+    def get(self, resource, namespace, name):
+        """Return one of them."""
+        for each in self.list(resource, namespace):
+            if each["metadata"]["name"] == name:
+                return each
+        raise NotFoundError(f"no {name}")

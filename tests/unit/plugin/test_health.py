@@ -1,0 +1,107 @@
+"""What `status` and `why` conclude from the members, their Pods, the status and the Lease."""
+
+from datetime import timedelta
+
+import pytest
+
+from kubectl_etcd import operator_state, probe
+from kubectl_etcd.errors import ApiError, ForbiddenError
+from kubectl_etcd.findings import findings
+from tests.unit.plugin.recorded import (
+    DOWN,
+    FIRST,
+    LEADER,
+    NODE_OF,
+    NOW,
+    SECOND,
+    SILENT,
+    UP,
+    FakeKube,
+    a_health,
+    answer,
+    objects,
+)
+
+ALONE = answer(reads=False, has_leader=False)
+NONE_ANSWERS = dict.fromkeys(NODE_OF, SILENT)
+
+
+def test_a_healthy_cluster_has_no_findings():
+    health = a_health()
+    assert (health.phase, health.leader, health.may_fail, findings(health)) == ("Running", LEADER, 1, [])
+
+
+@pytest.mark.parametrize(
+    ("seen", "phase", "may_fail", "reason"),
+    [
+        ({"answers": {FIRST: SILENT}}, "Degraded", 0, "MemberUnhealthy"),
+        ({"without_pods": [FIRST]}, "Degraded", 0, "MemberUnhealthy"),
+        ({"answers": {FIRST: SILENT, SECOND: SILENT, LEADER: ALONE}}, "NoQuorum", None, "NoQuorum"),
+        ({"without_pods": [FIRST, SECOND], "answers": {LEADER: SILENT}}, "NoQuorum", None, "NoQuorum"),
+        ({"answers": {FIRST: answer(alarms=("NOSPACE",))}}, "Degraded", 1, "NoSpace"),
+        ({"answers": dict.fromkeys(NODE_OF, answer(reads=False))}, "Unknown", None, "Unknown"),
+        ({"answers": NONE_ANSWERS}, "Unknown", None, "Unknown"),
+    ],
+)
+def test_a_green_status_of_a_stopped_operator_is_not_believed(seen, phase, may_fail, reason):
+    health = a_health(operator=DOWN, **seen)
+    assert (health.status["phase"], health.phase, health.may_fail) == ("Running", phase, may_fail)
+    assert findings(health)[0].reason == reason
+
+
+def test_members_that_cannot_be_asked_are_not_down():
+    health = a_health(operator=UP, answers=NONE_ANSWERS)
+    assert (health.phase, health.healthy, health.unasked) == ("Running", 3, str(SILENT))
+
+
+def test_the_members_name_the_leader_and_not_the_status():
+    assert a_health(answers={LEADER: answer(), FIRST: answer(leads=True)}).leader == FIRST
+
+
+@pytest.mark.parametrize(("reason", "phase"), [("MembersUnhealthy", "Running"), ("DataDiffers", "Degraded")])
+def test_healthy_answers_refute_only_what_they_can_show(reason, phase):
+    found = objects()
+    found["EtcdCluster"]["status"] |= {
+        "phase": "Degraded",
+        "conditions": [{"type": "Degraded", "status": "True", "reason": reason, "message": "trouble"}],
+    }
+    assert a_health(found).phase == phase
+
+
+def test_a_hibernated_cluster_needs_no_one():
+    found = objects()
+    found["EtcdCluster"]["spec"]["replicas"] = 0
+    found["EtcdCluster"]["status"]["phase"] = "Hibernated"
+    assert findings(a_health(found, without_pods=NODE_OF)) == []
+
+
+def test_metrics_and_alarms_are_read():
+    metrics = (
+        '#\netcd_server_version{server_version="3.6.16"} 1\netcd_server_is_leader 1\n'
+        "etcd_mvcc_db_total_size_in_bytes 2.4576e+06\netcd_debugging_mvcc_current_revision 1.798272000000123e+15\n"
+    )
+    said = probe.parse(metrics, "ok", ApiError('{"health":"false","reason":"ALARM NOSPACE"}'))
+    assert (said.leads, said.size, said.revision, said.alarms) == (True, 2457600, 1798272000000123, ("NOSPACE",))
+    assert isinstance(probe.parse("<html>", "ok", "ok"), ApiError)
+
+
+def _lease(seconds_ago, holder="pod"):
+    renewed = (NOW - timedelta(seconds=seconds_ago)).isoformat()
+    return {"spec": {"holderIdentity": holder, "renewTime": renewed, "leaseDurationSeconds": 10}}
+
+
+@pytest.mark.parametrize(
+    ("leases", "running"),
+    [
+        ([_lease(2)], True),
+        ([_lease(11)], False),
+        ([_lease(0, holder="")], False),
+        ([_lease(2), _lease(600)], None),
+        ([], None),
+        (ForbiddenError("you lack the permission"), None),
+    ],
+)
+def test_the_lease_says_whether_the_operator_runs(leases, running):
+    state = operator_state.read(FakeKube(leases=leases))
+    assert state.running is running
+    assert ("the status may be old" in state.message) is (not running)

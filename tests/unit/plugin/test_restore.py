@@ -1,0 +1,121 @@
+"""Which source `restore` takes, and what it says is lost."""
+
+import pytest
+
+from kubectl_etcd import backups, maintenance, restore, restore_sources
+from kubectl_etcd.errors import ForbiddenError, PluginError
+from tests.unit.plugin.recorded import CLUSTER_ID, FIRST, LEADER, SECOND, FakeKube, a_backup, a_health, answer, objects
+
+BACKUPS = [
+    a_backup("night", "02:00", 10),
+    a_backup("morning", "08:00", 40, test="Untested"),
+    a_backup("broken", "09:00", test="Failed"),
+    a_backup("deleted", "09:30"),
+    a_backup("foreign", "10:00", clusterUID="another"),
+    a_backup("failed", "11:00", phase="Failed", storeCheck={"lost": ["deleted: it was deleted"]}),
+]
+LOST_QUORUM = {"without_pods": [FIRST, SECOND], "answers": {LEADER: answer(reads=False, has_leader=False)}}
+
+
+def _from_backup(wanted="latest", before=None, store=None):
+    return restore_sources.from_backup(FakeKube(etcdbackups=BACKUPS), a_health(), wanted, before=before, store=store)
+
+
+def test_the_newest_backup_is_complete_intact_and_of_this_cluster():
+    source = _from_backup()
+    assert source.spec["backup"]["path"].endswith("/morning")
+    assert source.lost == "all writes after 2026-12-26T08:00:00Z (4h ago): 10 revisions so far"
+
+
+@pytest.mark.parametrize(
+    ("before", "name"),
+    [
+        ("2026-12-26T08:00:00Z", "night"),
+        ("2026-12-26 08:01 UTC", "morning"),
+        ("2026-12-26T08:30+01:00", "night"),
+        ("5h", "night"),
+        ("3h30m ago", "morning"),
+    ],
+)
+def test_before_takes_the_newest_backup_that_was_complete_by_then(before, name):
+    assert _from_backup(before=before).spec["backup"]["path"].endswith(name)
+
+
+@pytest.mark.parametrize(
+    ("asked", "words"),
+    [
+        ({"before": "2026-12-26 08:30"}, "has no time zone: write 2026-12-26T08:30:00Z"),
+        ({"before": "yesterday"}, "is not a time"),
+        ({"before": "2d"}, "the oldest is from 2026-12-26T02:00:00Z"),
+        ({"wanted": "nihgt"}, 'Did you mean "night"'),
+        ({"wanted": "failed"}, "not Complete"),
+        ({"wanted": "k3s/snapshot.zip"}, "name the EtcdBackupStore with --store"),
+    ],
+)
+def test_a_wrong_source_says_what_to_write(asked, words):
+    with pytest.raises(PluginError, match=words):
+        _from_backup(**asked)
+
+
+def test_revisions_are_not_compared_across_a_restore():
+    assert backups.revisions_lost(a_health(), a_backup("old", "02:00", clusterID="abc")) is None
+
+
+def test_the_volumes_of_a_quorum_are_refused():
+    with pytest.raises(PluginError, match="nothing needs to be restored"):
+        restore_sources.from_volumes(FakeKube(), a_health(), None)
+
+
+def test_the_last_volume_may_lack_writes():
+    kube = FakeKube(persistentvolumeclaims=objects()["PersistentVolumeClaim"][:1])
+    source = restore_sources.from_volumes(kube, a_health(**LOST_QUORUM), None)
+    assert source.spec == {"volumes": {"clusterID": CLUSTER_ID}}
+    assert (source.description, source.lost) == (
+        f"the volume {LEADER}",
+        "the last writes, if only the other members had them",
+    )
+
+
+def test_undo_takes_the_cluster_that_was_replaced_last_if_its_volumes_exist():
+    found = objects()
+    found["EtcdCluster"]["status"] |= {
+        "clusterID": "c3",
+        "membership": {"replaced": [{"clusterID": "a1"}, {"clusterID": CLUSTER_ID}]},
+    }
+    health, kube = a_health(found), FakeKube(persistentvolumeclaims=found["PersistentVolumeClaim"])
+    spec = restore.manifest(kube, health, restore_sources.undo(kube, health, None), settings={}, of_backup={})["spec"]
+    assert spec == {"clusterName": "orders", "clusterID": "c3", "volumes": {"clusterID": CLUSTER_ID}}
+    with pytest.raises(PluginError, match="are deleted"):
+        restore_sources.undo(FakeKube(), health, None)
+
+
+def test_backups_that_cannot_be_read_are_not_reported_as_missing(capsys):
+    restore.show_options(FakeKube(etcdbackups=ForbiddenError("you lack a permission")), a_health(), None)
+    assert "--from-backup couldn't be checked: you lack a permission" in capsys.readouterr().out
+
+
+def test_only_complete_ends_the_wait_for_a_restore():
+    stages = [
+        ("Pending", ""),
+        ("Preparing", "restoring"),
+        ("Preparing", "100% downloaded"),
+        ("Stopping", ""),
+        ("Starting", ""),
+        ("Complete", ""),
+    ]
+    shares = [restore.progress({"status": {"phase": phase, "progress": words}}).share for phase, words in stages]
+    assert shares == sorted(set(shares))
+    assert shares[-2] < shares[-1] == 1
+    with pytest.raises(PluginError, match="another ID"):
+        restore.progress({"status": {"phase": "Rejected", "message": "another ID"}})
+
+
+def test_a_backup_that_fails_its_test_is_no_success():
+    with pytest.raises(PluginError, match="failed its restore test"):
+        backups.progress(a_backup("broken", "09:00", test="Failed"))
+
+
+def test_an_earlier_defragmentation_does_not_end_the_wait():
+    saved = {"lastRequest": "old", "defragmentation": {"finishedAt": "2026-12-26T01:00:00Z"}}
+    cluster = {"metadata": {}, "status": {"maintenance": saved}}
+    assert (maintenance.progress(cluster, "new").share, maintenance.progress(cluster, "old").share) == (0, 1)
