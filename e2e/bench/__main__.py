@@ -6,7 +6,20 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from e2e.bench import backups, create, faults, idle, in_place, losses, maintenance, report, restore, rolls, scale
+from e2e.bench import (
+    backups,
+    create,
+    faults,
+    idle,
+    in_place,
+    losses,
+    maintenance,
+    plugin,
+    report,
+    restore,
+    rolls,
+    scale,
+)
 from e2e.bench.backups import LocalScenario
 from e2e.bench.harness import Bench, Scenario
 from e2e.bench.results import NotMeasuredError, missed
@@ -38,6 +51,7 @@ SCENARIOS: dict[str, Scenario | LocalScenario] = {
     "restore": restore.SCENARIO,
     "restore-in-place": in_place.FROM_BACKUP,
     "restore-from-volumes": in_place.FROM_VOLUMES,
+    "plugin": plugin.SCENARIO,
     "backup": backups.BACKUP,
     "fetch": backups.FETCH,
     "backup-under-load": backups.UNDER_LOAD,

@@ -98,4 +98,5 @@ def test_each_scenario_has_the_intended_goals() -> None:
         "defragment-large": (Goal("gap_ratio", "≤", 0.2), Goal("failed_writes", "≤", 0)),
         "nospace": (Goal("ratio", "≤", 2.5),),
         "corrupt": (),
+        "plugin": (Goal("ratio", "≤", 3), Goal("help_cpu_seconds", "≤", 0.15)),
     }
