@@ -5,6 +5,8 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from etcd_operator.etcd.auth import AuthChange, AuthStatus, Permission
+
 NO_SPACE, CORRUPT = "NOSPACE", "CORRUPT"
 """etcd's alarms."""
 
@@ -193,6 +195,26 @@ class EtcdClient(Protocol):
 
     async def put(self, at: Endpoint, key: bytes, value: bytes, *, within: float) -> int:
         """Write a key. Returns the revision of the write."""
+        ...
+
+    async def auth_status(self, at: Endpoint, *, within: float) -> AuthStatus:
+        """Return whether authentication is enabled. This and the next three reads go through etcd's log."""
+        ...
+
+    async def users_and_roles(self, at: Endpoint, *, within: float) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """Return the names of all users, and those of all roles."""
+        ...
+
+    async def roles_of(self, at: Endpoint, user: str, *, within: float) -> frozenset[str]:
+        """Return the roles of a user."""
+        ...
+
+    async def permissions_of(self, at: Endpoint, role: str, *, within: float) -> frozenset[Permission]:
+        """Return the permissions of a role."""
+        ...
+
+    async def change_auth(self, at: Endpoint, change: AuthChange, *, within: float) -> None:
+        """Change a user or a role, or enable or disable authentication."""
         ...
 
     async def retain_only(self, members: Collection[str]) -> None:

@@ -11,12 +11,16 @@ import grpc
 from google.protobuf.message import Message
 
 from etcd_operator.etcd import rpc_pb2
+from etcd_operator.etcd.auth import AuthChange, AuthStatus, Permission
+from etcd_operator.etcd.auth_messages import names_of, permission_of, request_for
 from etcd_operator.etcd.client import Endpoint, KeyspaceHash, Member, MemberList, Read, Status, Tls
 from etcd_operator.etcd.errors import Refusal, RefusedError, UnansweredError, WrongClusterError, error_of
 
 _Reply = TypeVar("_Reply", bound=Message)
 
 _HEALTH_KEY = b"health"
+
+_AUTH = "/etcdserverpb.Auth/"
 
 _OPTIONS = (
     # Connect to Pods directly, even if the environment sets a proxy.
@@ -190,6 +194,43 @@ class GrpcEtcdClient:
         reply = await self._change(at, _PUT, rpc_pb2.PutRequest(key=key, value=value), within=within)
         _require(at, _PUT, reply.header)
         return reply.header.revision
+
+    async def auth_status(self, at: Endpoint, *, within: float) -> AuthStatus:
+        """Auth.AuthStatus."""
+        call = _Call(f"{_AUTH}AuthStatus", rpc_pb2.AuthStatusResponse)
+        reply = await self._ask(at, call, rpc_pb2.Empty(), within=within)
+        _require(at, call, reply.header)
+        return AuthStatus(reply.enabled, reply.authRevision)
+
+    async def users_and_roles(self, at: Endpoint, *, within: float) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """Auth.UserList and Auth.RoleList."""
+        users, roles = await asyncio.gather(
+            self._names(at, "UserList", rpc_pb2.Empty(), within=within),
+            self._names(at, "RoleList", rpc_pb2.Empty(), within=within),
+        )
+        return users, roles
+
+    async def roles_of(self, at: Endpoint, user: str, *, within: float) -> frozenset[str]:
+        """Auth.UserGet."""
+        return frozenset(await self._names(at, "UserGet", rpc_pb2.AuthName(name=user), within=within))
+
+    async def permissions_of(self, at: Endpoint, role: str, *, within: float) -> frozenset[Permission]:
+        """Auth.RoleGet."""
+        call = _Call(f"{_AUTH}RoleGet", rpc_pb2.AuthRoleGetResponse)
+        reply = await self._ask(at, call, rpc_pb2.AuthName(name=role), within=within)
+        _require(at, call, reply.header)
+        return frozenset(map(permission_of, reply.perm))
+
+    async def change_auth(self, at: Endpoint, change: AuthChange, *, within: float) -> None:
+        """The call of Auth that makes `change`."""
+        name, request = request_for(change)
+        await self._change(at, _Call(_AUTH + name, rpc_pb2.AuthChangeResponse, changes=True), request, within=within)
+
+    async def _names(self, at: Endpoint, name: str, request: Message, *, within: float) -> tuple[str, ...]:
+        call = _Call(_AUTH + name, rpc_pb2.AuthNamesResponse)
+        reply = await self._ask(at, call, request, within=within)
+        _require(at, call, reply.header)
+        return names_of(reply)
 
     async def retain_only(self, members: Collection[str]) -> None:
         """Close the channels of all other members. Calls on them fail with `UnansweredError`."""

@@ -123,6 +123,10 @@ def known_issue(version: Version) -> str | None:
     return None
 
 
+ENFORCES_PERMISSIONS = {5: Version(3, 5, 33), 6: Version(3, 6, 14), 7: Version(3, 7, 1)}
+"""The first releases without a known way around permissions. From etcd's security releases of March to July 2026."""
+
+
 def defragmentation_defect(version: Version) -> str | None:
     """Return why this release must not defragment, even with `allowUnsafeVersion`; None if it may."""
     for defect in DEFECTS:
