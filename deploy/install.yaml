@@ -418,6 +418,28 @@ spec:
                     (self.tls.peer == 'Mutual') == (oldSelf.tls.peer == 'Mutual')
                   fieldPath: .tls
                   message: "spec.tls can't be changed: use the previous values"
+                - rule: "!has(self.auth) || self.tls.client == 'Mutual'"
+                  fieldPath: .auth
+                  message: >-
+                    the operator logs in with a client certificate, so auth needs tls.client: Mutual. Clients with a
+                    password work in that mode, too: use an EtcdUser with method: Password
+                - rule: >-
+                    !has(self.auth) || !self.auth.enabled || self.allowUnsafeVersion ||
+                    !self.version.matches('^3\\.(5\\.([12]?[0-9]|3[0-2])|6\\.([0-9]|1[0-3])|7\\.0)$')
+                  fieldPath: .auth.enabled
+                  message: >-
+                    with this version of etcd, clients can get around their permissions: use at least 3.5.33, 3.6.14 or
+                    3.7.1, or set allowUnsafeVersion: true
+                - rule: "!has(self.service) || self.service.type == 'ClusterIP' || self.tls.client == 'Mutual'"
+                  fieldPath: .service.type
+                  message: >-
+                    without client certificates, everyone who reaches the address could read and write: use type:
+                    ClusterIP, or a cluster with tls.client: Mutual
+                - rule: >-
+                    !has(self.service) || !has(self.service.loadBalancerSourceRanges) ||
+                    size(self.service.loadBalancerSourceRanges) == 0 || self.service.type == 'LoadBalancer'
+                  fieldPath: .service.loadBalancerSourceRanges
+                  message: "only a load balancer has source ranges: set type: LoadBalancer, or remove them"
                 - rule: >-
                     !isQuantity(string(self.storage.size)) || !isQuantity(string(self.etcd.quota)) ||
                     quantity(string(self.storage.size)).isGreaterThan(quantity(string(self.etcd.quota)))
@@ -1146,6 +1168,93 @@ spec:
                       type: string
                       default: Mutual
                       enum: [Mutual, Disabled, "Off"]
+                auth:
+                  description: |-
+                    etcd's authentication, and with it the EtcdUsers of this cluster. Removing this field doesn't disable
+                    authentication.
+                  type: object
+                  required: [enabled]
+                  properties:
+                    enabled:
+                      description: |-
+                        Whether etcd enforces permissions. With false, EtcdUsers get their Secrets, but every client may
+                        do everything.
+                      type: boolean
+                    defaultClient:
+                      description: What the certificate in the Secret NAME-client may do. Root is everything, None nothing.
+                      type: string
+                      default: Root
+                      enum: [Root, None]
+                service:
+                  description: How the client Service is exposed. Without this field, your own edits of the Service stay.
+                  type: object
+                  properties:
+                    type:
+                      description: The type of the Service. A load balancer must pass TCP through, without ending TLS.
+                      type: string
+                      default: ClusterIP
+                      enum: [ClusterIP, NodePort, LoadBalancer]
+                    annotations:
+                      description: Annotations of the Service, such as those that configure a load balancer.
+                      type: object
+                      maxProperties: 64
+                      additionalProperties: {type: string}
+                      x-kubernetes-validations:
+                        - rule: self.all(k, !k.startsWith('etcd-operator.dev/'))
+                          message: "keys that begin with etcd-operator.dev/ are the operator's: use another key"
+                    loadBalancerSourceRanges:
+                      description: The networks that the load balancer admits. The default is all.
+                      type: array
+                      maxItems: 64
+                      items: &cidr
+                        type: string
+                        maxLength: 49
+                        x-kubernetes-validations:
+                          - rule: self.matches('^([0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9a-fA-F.]*:[0-9a-fA-F:.]+)/[0-9]{1,3}$')
+                            message: use a network with its length, such as 192.0.2.0/24, or 192.0.2.7/32 for one address
+                networkPolicy:
+                  description: |-
+                    Creates NetworkPolicies that admit only what the cluster needs, and the peers below. They also work in
+                    a namespace that denies everything by default.
+                  type: object
+                  properties:
+                    clients:
+                      description: 'Who may connect to the client port. "podSelector: {}" is every Pod of this namespace.'
+                      type: array
+                      maxItems: 32
+                      items: &peer
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
+                            message: >-
+                              use podSelector, namespaceSelector or both, or only ipBlock. For all Pods of this
+                              namespace, write "podSelector: {}"
+                        properties:
+                          podSelector: &selector
+                            type: object
+                            properties:
+                              matchLabels: {type: object, additionalProperties: {type: string}}
+                              matchExpressions:
+                                type: array
+                                items:
+                                  type: object
+                                  required: [key, operator]
+                                  properties:
+                                    key: {type: string}
+                                    operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
+                                    values: {type: array, items: {type: string}}
+                          namespaceSelector: *selector
+                          ipBlock:
+                            type: object
+                            required: [cidr]
+                            properties:
+                              cidr: *cidr
+                              except: {type: array, maxItems: 32, items: *cidr}
+                    metrics:
+                      description: Who may connect to the metrics port, such as Prometheus.
+                      type: array
+                      maxItems: 32
+                      items: *peer
                 recovery:
                   description: How lost members are replaced.
                   type: object
@@ -1483,6 +1592,37 @@ spec:
                     revision: {type: integer, format: int64}
                     member: {type: string}
                     at: {type: string, format: date-time}
+                auth:
+                  description: etcd's users, as the operator has last read them.
+                  type: object
+                  properties:
+                    enabled: {type: boolean, description: Whether etcd enforces permissions.}
+                    synced: {type: boolean, description: Whether this cluster's users have ever been as specified.}
+                    users:
+                      description: How far each EtcdUser is. Its own status explains that.
+                      type: array
+                      items:
+                        type: object
+                        required: [name, uid, generation, reason]
+                        properties:
+                          name: {type: string}
+                          uid: {type: string}
+                          generation: {type: integer, format: int64}
+                          reason: {type: string}
+                          username: {type: string}
+                          rotated: {type: string}
+                    removing:
+                      description: Users that the operator is about to delete, because no Secret names them.
+                      type: array
+                      items: {type: string}
+                    otherUsers:
+                      description: The first 20 users that the operator didn't create and never changes.
+                      type: array
+                      items: {type: string}
+                networkPolicies:
+                  description: The NetworkPolicies of spec.networkPolicy.
+                  type: array
+                  items: {type: string}
                 onDelete: {type: string, description: "Deprecated: use whenDeleted."}
                 storage: {type: string, description: "Deprecated: use largestVolume."}
                 warning: {type: string, description: "Deprecated: use warnings."}
@@ -2037,6 +2177,138 @@ spec:
                       observedGeneration: {type: integer, format: int64}
                       lastTransitionTime: {type: string, format: date-time}
 ---
+# Source: etcd-operator/templates/crds.yaml
+# The API of an EtcdUser. docs/reference/etcduser.md describes it.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: etcdusers.etcd-operator.dev
+  annotations:
+    helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  group: etcd-operator.dev
+  scope: Namespaced
+  names:
+    kind: EtcdUser
+    listKind: EtcdUserList
+    plural: etcdusers
+    singular: etcduser
+    categories: [etcd-operator]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      selectableFields:
+        - jsonPath: .spec.clusterName
+      additionalPrinterColumns:
+        - {name: Cluster, type: string, jsonPath: .spec.clusterName}
+        - {name: Method, type: string, jsonPath: .spec.method}
+        - {name: Secret, type: string, jsonPath: .status.secretName}
+        - {name: State, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
+        - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+        - {name: Message, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
+      schema:
+        openAPIV3Schema:
+          description: |-
+            EtcdUser gives an application its own user in etcd, its key prefixes, and the Secret NAME-etcd-user. Deleting
+            it revokes the credentials. The keys stay.
+          type: object
+          required: [spec]
+          x-kubernetes-validations:
+            - rule: size(self.metadata.name) <= 52
+              message: "the name may have at most 52 characters, because certificates include it: use a shorter one"
+          properties:
+            apiVersion: {type: string}
+            kind: {type: string}
+            metadata: {type: object}
+            spec:
+              description: The cluster, how the application logs in, and what it may do.
+              type: object
+              required: [clusterName]
+              x-kubernetes-validations:
+                - rule: (has(self.root) && self.root) != (has(self.permissions) && size(self.permissions) > 0)
+                  message: >-
+                    set either permissions, such as [{prefix: /app/, access: ReadWrite}], or root: true
+              properties:
+                clusterName:
+                  description: The EtcdCluster in the same namespace. It needs spec.auth.
+                  type: string
+                  minLength: 1
+                  maxLength: 52
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z0-9-]+$')
+                      message: use the name of an EtcdCluster in this namespace, in lower case and without the namespace
+                    - rule: self == oldSelf
+                      message: "clusterName can't be changed: create another EtcdUser for the other cluster"
+                method:
+                  description: |-
+                    How the application logs in. Clients of etcd's HTTP gateway, such as Patroni and APISIX, need
+                    Password. A change rotates the credentials.
+                  type: string
+                  default: Certificate
+                  enum: [Certificate, Password]
+                permissions:
+                  description: The keys that the user may use.
+                  type: array
+                  maxItems: 64
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [prefix]
+                  items:
+                    type: object
+                    required: [prefix, access]
+                    properties:
+                      prefix:
+                        description: All keys that begin with this text. End it with a slash, because /a includes /ab.
+                        type: string
+                        maxLength: 512
+                        x-kubernetes-validations:
+                          - rule: size(self) > 0
+                            message: "an empty prefix would allow all keys: use one such as /app/, or root: true"
+                          - rule: "!self.endsWith('*')"
+                            message: "a prefix has no wildcards, and includes all keys below it: use /app/ for /app/*"
+                      access:
+                        description: Read includes watches.
+                        type: string
+                        enum: [Read, ReadWrite]
+                root:
+                  description: Allows everything, including compaction, snapshots, and changes of members and users.
+                  type: boolean
+            status:
+              description: The last state that the operator observed.
+              type: object
+              properties:
+                observedGeneration: {type: integer, format: int64}
+                secretName: {type: string, description: The Secret with what the application needs to connect.}
+                username: {type: string, description: The etcd user in that Secret.}
+                rotated: {type: string, description: The last value of the annotation etcd-operator.dev/rotate that was carried out.}
+                warnings:
+                  description: Permissions that may allow more than you intend.
+                  type: array
+                  items:
+                    type: object
+                    required: [reason, message]
+                    properties:
+                      reason: {type: string}
+                      message: {type: string}
+                conditions:
+                  description: Ready, for kubectl wait.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    type: object
+                    required: [type, status, reason, message, lastTransitionTime]
+                    properties:
+                      type: {type: string}
+                      status: {type: string, enum: ["True", "False", "Unknown"]}
+                      reason: {type: string}
+                      message: {type: string}
+                      observedGeneration: {type: integer, format: int64}
+                      lastTransitionTime: {type: string, format: date-time}
+---
 # Source: etcd-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -2047,10 +2319,10 @@ metadata:
     app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdrestores]
+    resources: [etcdclusters, etcdrestores, etcdusers]
     verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/status, etcdrestores/status]
+    resources: [etcdclusters/status, etcdrestores/status, etcdusers/status]
     verbs: [patch]
   # Some distributions require this to create objects that an EtcdCluster or an EtcdBackup owns.
   - apiGroups: [etcd-operator.dev]
@@ -2081,6 +2353,9 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list, watch, create, patch]
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [list, create, patch, delete]
   # Events say why a Pod doesn't start, or why a claim isn't bound.
   - apiGroups: [""]
     resources: [events]
@@ -2123,7 +2398,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups, etcdrestores, etcdclusters/scale]
+    resources: [etcdclusters, etcdbackups, etcdrestores, etcdusers, etcdclusters/scale]
     verbs: [create, update, patch, delete, deletecollection]
 ---
 # Source: etcd-operator/templates/user-roles.yaml
@@ -2137,7 +2412,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups, etcdrestores, etcdbackupstores, etcdclusters/scale]
+    resources: [etcdclusters, etcdbackups, etcdrestores, etcdusers, etcdbackupstores, etcdclusters/scale]
     verbs: [get, list, watch]
 ---
 # Source: etcd-operator/templates/rbac.yaml

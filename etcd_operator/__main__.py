@@ -23,7 +23,7 @@ def main() -> None:
 
 
 @app.command()
-def run(
+def run(  # noqa: PLR0913 - one argument for each flag
     *,
     start_check_image: Annotated[
         str, typer.Option(help="The operator's own image, for the start check in member Pods.")
@@ -31,6 +31,9 @@ def run(
     lease_namespace: Annotated[str, typer.Option(envvar="POD_NAMESPACE", help="Where the leader's Lease is kept.")],
     namespace: Annotated[list[str] | None, typer.Option(help="Watch only this namespace; repeatable.")] = None,
     lease_name: Annotated[str, typer.Option(help="The leader's Lease.")] = "etcd-operator",
+    operator_namespace: Annotated[
+        str | None, typer.Option(envvar="POD_NAMESPACE", help="Where the operator runs, for NetworkPolicies.")
+    ] = None,
     http_port: Annotated[int, typer.Option(help="Port of /livez, /readyz and /metrics.")] = 8080,
     start_check_pull_policy: Annotated[str, typer.Option(help="imagePullPolicy of the start check.")] = "IfNotPresent",
     start_check_pull_secret: Annotated[
@@ -42,7 +45,7 @@ def run(
     """Run the operator until SIGTERM."""
     logs.configure(level=log_level, form=log_format)
     start_check = OperatorImage(start_check_image, start_check_pull_policy, tuple(start_check_pull_secret or ()))
-    settings = Settings(tuple(namespace or ()), lease_namespace, lease_name, http_port, start_check)
+    settings = Settings(tuple(namespace or ()), lease_namespace, lease_name, http_port, start_check, operator_namespace)
     asyncio.run(run_operator(settings))
 
 

@@ -19,10 +19,12 @@ import structlog
 from etcd_operator.controllers.backup.reconciler import BackupReconciler
 from etcd_operator.controllers.cluster import ClusterReconciler
 from etcd_operator.controllers.restore.reconciler import RestoreReconciler
+from etcd_operator.controllers.user import UserReconciler
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.kube.client import READ_TIMEOUT, connect
 from etcd_operator.kube.errors import KubeError
 from etcd_operator.kube.fence import FencedKube
+from etcd_operator.observe.access import Access
 from etcd_operator.observe.in_place import is_wanted
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.events import Recorder
@@ -56,6 +58,7 @@ class Settings:
     lease_name: str
     http_port: int
     start_check: OperatorImage
+    operator_namespace: str | None = None
 
 
 async def run(settings: Settings) -> None:
@@ -77,7 +80,7 @@ async def run(settings: Settings) -> None:
         async with serve(settings.http_port, registry=metrics.registry, ready=watching):
             await _wait_for_definition(kube, settings)
             workers = _workers(kube, lease, ever, settings, metrics, identity)
-            for kind in (Kind.BACKUP, Kind.RESTORE):
+            for kind in (Kind.BACKUP, Kind.RESTORE, Kind.USER):
                 if not await _is_defined(kube, settings, kind):
                     del workers[kind]
             leading = asyncio.create_task(_lead(lease, workers, metrics), name="leadership")
@@ -132,6 +135,9 @@ async def _is_defined(kube: KubeClient, settings: Settings, kind: Kind) -> bool:
     try:
         await kube.list(kind, settings.namespaces[0] if settings.namespaces else None, limit=1)
     except KubeError as error:
+        if error.code == HTTPStatus.FORBIDDEN and kind is Kind.USER:
+            log.warning("EtcdUsers are forbidden: update the operator's role and restart the operator to use them")
+            return False
         if error.code == HTTPStatus.NOT_FOUND:
             hint = f"{name} is not defined: apply crds/{name.lower()}.yaml and restart the operator to use it"
             log.warning(hint)
@@ -157,6 +163,7 @@ def _workers(
             name=name,
             remaining=lease.remaining,
             memory=LastKnownState(ever),
+            access=Access(settings.operator_namespace or settings.lease_namespace),
         )
 
     def backup(namespace: str, name: str) -> BackupReconciler:
@@ -167,11 +174,15 @@ def _workers(
     def restore(namespace: str, name: str) -> RestoreReconciler:
         return RestoreReconciler(kube=fenced, recorder=recorder, metrics=metrics, namespace=namespace, name=name)
 
+    def user(namespace: str, name: str) -> UserReconciler:
+        return UserReconciler(kube=fenced, recorder=recorder, metrics=metrics, namespace=namespace, name=name)
+
     common: Any = {"namespaces": settings.namespaces, "metrics": metrics, "turns": turns}
     return {
         Kind.CLUSTER: Workers(fenced, Kind.CLUSTER, start=cluster, retain_only=ever.retain_only, **common),
         Kind.BACKUP: Workers(fenced, Kind.BACKUP, start=backup, wanted=is_unfinished, resync=BACKUP_RESYNC, **common),
         Kind.RESTORE: Workers(fenced, Kind.RESTORE, start=restore, wanted=is_wanted, **common),
+        Kind.USER: Workers(fenced, Kind.USER, start=user, **common),
     }
 
 

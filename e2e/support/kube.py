@@ -40,6 +40,8 @@ class Kind(Enum):
     BACKUP = Resource("etcd-operator.dev/v1alpha1", "EtcdBackup", "etcdbackups")
     STORE = Resource("etcd-operator.dev/v1alpha1", "EtcdBackupStore", "etcdbackupstores")
     RESTORE = Resource("etcd-operator.dev/v1alpha1", "EtcdRestore", "etcdrestores")
+    USER = Resource("etcd-operator.dev/v1alpha1", "EtcdUser", "etcdusers")
+    NETWORK_POLICY = Resource("networking.k8s.io/v1", "NetworkPolicy", "networkpolicies")
     JOB = Resource("batch/v1", "Job", "jobs")
     POD = Resource("v1", "Pod", "pods")
     CLAIM = Resource("v1", "PersistentVolumeClaim", "persistentvolumeclaims")

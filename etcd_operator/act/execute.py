@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_operator import pki
 from etcd_operator.act.admission import create_job, create_pod
 from etcd_operator.act.dry_runs import DryRuns
+from etcd_operator.api import API_VERSION
 from etcd_operator.kube.errors import Refused
 from etcd_operator.kube.port import Precondition
 from etcd_operator.plan.model import Create, CreateCA, Delete, KeepCA, Patch, WriteSecret
@@ -86,7 +87,7 @@ class Executor:
             await _patch(self.kube, self._namespace, Kind.SECRET, step.target, patch)
 
     async def _write_certificates(self, step: WriteSecret) -> None:
-        data = {key: text.encode() for key, text in step.wanted.texts.items()}
+        data = {key: text.encode() for key, text in step.wanted.texts.items() if text is not None}
         data |= {key: self._ca_data(name, CA_BUNDLE) for key, name in step.wanted.bundles.items()}
         for leaf in step.wanted.certificates:
             if leaf.prefix in step.issue:
@@ -101,9 +102,13 @@ class Executor:
                 data |= {f"{leaf.prefix}.crt": issued.certificate, f"{leaf.prefix}.key": issued.key}
         if step.target is None:
             body = secret(self._identity, step.name, data, labels=step.wanted.labels)
+            if (user := step.wanted.user) is not None:
+                owner = {"apiVersion": API_VERSION, "kind": Kind.USER.value.kind, "name": user.name, "uid": user.uid}
+                body["metadata"]["ownerReferences"] = [{**owner, "controller": True}]
             await self.kube.create(Kind.SECRET, self._namespace, body)
             return
-        patch = {"data": {key: base64.b64encode(value).decode() for key, value in data.items()}}
+        absent = {key: None for key, text in step.wanted.texts.items() if text is None}
+        patch = {"data": absent | {key: base64.b64encode(value).decode() for key, value in data.items()}}
         await _patch(self.kube, self._namespace, Kind.SECRET, step.target, patch)
 
     def _ca(self, name: str) -> pki.KeyPair:

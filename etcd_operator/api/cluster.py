@@ -11,9 +11,11 @@ from typing import TYPE_CHECKING, Any, Self
 
 from etcd_operator.api.backup import BackupSettings
 from etcd_operator.api.maintenance import MaintenanceSettings
+from etcd_operator.api.network import PolicySettings, ServiceSettings
 from etcd_operator.api.pin import Pin
 from etcd_operator.api.sizing import Sizing
 from etcd_operator.api.times import duration
+from etcd_operator.api.user import AuthSettings
 
 if TYPE_CHECKING:
     from datetime import timedelta
@@ -221,6 +223,9 @@ class ClusterSpec:
     maintenance: MaintenanceSettings | None = None
     sizing: Sizing = field(default_factory=Sizing)
     pins: tuple[Pin, ...] = ()
+    auth: AuthSettings | None = None
+    service: ServiceSettings | None = None
+    network_policy: PolicySettings | None = None
 
     @property
     def pin(self) -> Pin:
@@ -278,6 +283,9 @@ class ClusterSpec:
             bootstrap=Bootstrap.parse(spec.get("bootstrap", {})),
             maintenance=MaintenanceSettings.parse(spec["maintenance"]) if "maintenance" in spec else None,
             pins=(pin,) if pin.is_set else (),
+            auth=AuthSettings.parse(spec["auth"]) if "auth" in spec else None,
+            service=ServiceSettings.parse(spec["service"]) if "service" in spec else None,
+            network_policy=PolicySettings.parse(spec["networkPolicy"]) if "networkPolicy" in spec else None,
         )
 
 

@@ -83,8 +83,12 @@ class Action(Word):
     PREPARE_UPGRADE = "PrepareUpgrade", "Members write a snapshot, because the new version can't read old log entries."
     PREPARE_DOWNGRADE = "PrepareDowngrade", "etcd converts its data for the lower version."
     CLEAN_UP = "CleanUp", "It deletes the objects of removed members."
-    APPLY_OBJECTS = "ApplyObjects", "It creates or corrects Services, claims and the disruption budget."
+    APPLY_OBJECTS = (
+        "ApplyObjects",
+        "It creates or corrects Services, claims, the disruption budget and NetworkPolicies.",
+    )
     UPDATE_SECRETS = "UpdateSecrets", "It creates CAs, issues and renews certificates, and updates Secrets."
+    SYNC_USERS = "SyncUsers", "It changes etcd's users and roles, or enables or disables authentication."
     SET_VOLUME_RETENTION = "SetVolumeRetention", "It sets whether Kubernetes deletes the claims with the cluster."
     EXPAND_VOLUMES = "ExpandVolumes", "Kubernetes expands a volume."
     ENABLE_TRAFFIC = "EnableTraffic", "Members receive connections from the Service."
@@ -176,6 +180,8 @@ class WarningReason(Word):
     UNUSED_VOLUMES = "UnusedVolumes", "A restore has left volumes, which the operator never deletes."
     OLD_MEMBERS_MAY_RUN = "OldMembersMayRun", "Members of a replaced cluster may still run on unreachable nodes."
     CLIENT_USER_MISSING = "ClientUserMissing", "The restored etcd doesn't have the user of the client certificate."
+    CLIENT_USER_UNMANAGED = "ClientUserUnmanaged", "`auth.defaultClient` has no effect on a user that was made by hand."
+    PERMISSIONS_BYPASSABLE = "PermissionsBypassable", "Members run a release of etcd whose permissions can be bypassed."
     EARLIER_BACKUPS = "EarlierBackups", "The store has backups of an earlier cluster with this name."
     BACKUPS_LOST = "BackupsLost", "Backups were deleted, changed or archived in the store."
     BACKUP_KEYS_CHANGED = "BackupKeysChanged", "Some backups need a private key of earlier recipients."

@@ -6,6 +6,7 @@ import secrets
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from etcd_operator.act.auth import change_auth
 from etcd_operator.act.dry_runs import DryRuns
 from etcd_operator.act.execute import Executor
 from etcd_operator.act.maintenance import IncomparableError, compact, compare_hashes
@@ -15,13 +16,14 @@ from etcd_operator.controllers.cluster_metrics import ClusterMetrics
 from etcd_operator.etcd.fence import check_lease
 from etcd_operator.format1 import cluster as format1
 from etcd_operator.observation.findings import Comparison
+from etcd_operator.observe.access import Access
 from etcd_operator.observe.backups import Backups
 from etcd_operator.observe.cluster import observe
 from etcd_operator.observe.history import History
 from etcd_operator.observe.nodes import Nodes
 from etcd_operator.observe.restore import download_progress
 from etcd_operator.plan.check import ConflictingPlansError
-from etcd_operator.plan.model import Blocker, Compact, Create, Delete, LongStep, MoveLeader, Plan
+from etcd_operator.plan.model import Blocker, ChangeAuth, Compact, Create, Delete, LongStep, MoveLeader, Plan
 from etcd_operator.plan.planner import plan
 from etcd_operator.plan.unsaved import repair
 from etcd_operator.resources.kinds import Kind
@@ -63,6 +65,7 @@ class ClusterReconciler(Reconciler["Observation"]):
     memory: LastKnownState = field(default_factory=LastKnownState)
     _nodes: Nodes = field(default_factory=Nodes)
     history: History = field(default_factory=History)
+    access: Access = field(default_factory=Access)
     _backups: Backups = field(default_factory=Backups)
     _dry_runs: DryRuns = field(init=False)
     _unsaved_nodes: dict[str, str] = field(default_factory=dict)
@@ -91,6 +94,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             progress=self.progress,
             highest=self.memory.expected,
         )
+        observed = await self.access.read(self.kube, self.etcd, observed)
         return replace(observed, findings=self.history.learn(observed, results))
 
     def decide(self, observed: Observation, *, restricted: bool) -> Decision:
@@ -118,6 +122,10 @@ class ClusterReconciler(Reconciler["Observation"]):
         """See `Reconciler.execute`."""
         if isinstance(step, LongStep):
             await self._execute_long(observed, step)
+            return
+        if isinstance(step, ChangeAuth):
+            self.access.expire()
+            await change_auth(self.etcd, observed, step, self.remaining)
             return
         if isinstance(step, MoveLeader):
             self._metrics.expect_leader(step.member_id)

@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.reports import RestoreReports, RestoreTest, SavedBackup
 from etcd_operator.api.backup import BackupPhase
+from etcd_operator.observation.access import Policy as Policy
+from etcd_operator.observation.access import User as User
 from etcd_operator.observation.findings import Findings
 from etcd_operator.observation.pod import Cause as Cause
 from etcd_operator.observation.pod import Meta as Meta
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
     from etcd_operator.api.cluster import ClusterSpec, Json
     from etcd_operator.api.restore import RestoreSpec
     from etcd_operator.api.store_check import StoreCheck
+    from etcd_operator.etcd.auth import AuthStore
     from etcd_operator.etcd.client import Endpoint, MemberList, Status
     from etcd_operator.record import MembershipRecord
 
@@ -104,10 +107,11 @@ class Secret:
 
 @dataclass(frozen=True, slots=True)
 class Service:
-    """A Service."""
+    """A Service. `addresses` are the IP addresses and host names of its load balancer."""
 
     meta: Meta
     spec: Json
+    addresses: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -303,8 +307,9 @@ class KnownRevision:
 class MemberView:
     """One member's own status, and the member list on which a quorum agreed through this member.
 
-    `reads_ok` is whether its metrics port confirms a linearizable read. Only members without clients are asked for
-    that. `behind_at` is its revision after a linearizable read, if it is lower than one that was observed before.
+    `reads_ok` is whether its metrics port confirms a linearizable read. Only members that have no clients or reject
+    the operator are asked for that. `behind_at` is its revision after a linearizable read, if it is lower than one that
+    was observed before.
     """
 
     status: Status | Unknown
@@ -316,6 +321,11 @@ class MemberView:
     def healthy(self) -> bool:
         """Whether the member answers linearizable reads, for which it needs a quorum (etcd-behavior.md#health)."""
         return not isinstance(self.agreed, Unknown) and not isinstance(self.status, Unknown)
+
+    @property
+    def rejects_operator(self) -> bool:
+        """Whether the member is a voter that serves clients, but only those with a password."""
+        return isinstance(self.agreed, Unauthorized)
 
 
 @dataclass(frozen=True, slots=True)
@@ -352,6 +362,9 @@ class Observation:
     and `volume_pods` inspect or mark volumes. `kept_cas` are copies of client CAs, also of earlier clusters. During a
     restore from volumes, `source_backup` is the newest backup of their cluster, if it has one. While a restore looks
     for its backup, `running_backups` are those that are being taken of that cluster.
+
+    `users` are the cluster's EtcdUsers, and `auth` is what etcd has. Both are None if the operator manages no users.
+    `policies` admit the operator from `operator_namespace`. They are read only if the cluster has or needs them.
     """
 
     cluster: Cluster
@@ -377,6 +390,17 @@ class Observation:
     findings: Findings = field(default_factory=Findings)
     running_backups: tuple[Backup, ...] | Unknown = ()
     backup_store: StoreSpec | Unknown | None = None
+    users: tuple[User, ...] | Unknown | None = None
+    auth: AuthStore | Unknown | None = None
+    policies: Mapping[str, Policy] | Unknown = field(default_factory=dict)
+    operator_namespace: str = ""
+
+    @property
+    def current_endpoint(self) -> Endpoint | None:
+        """Where to ask for users: a member with a quorum and current data, if possible one that isn't stopping."""
+        names = (name for name, view in self.etcd.views.items() if view.healthy and view.behind_at is None)
+        best = min(names, key=lambda name: (name not in self.pods or self.pods[name].meta.deleting, name), default=None)
+        return None if best is None else self.etcd.endpoints.get(best)
 
     def node_of_missing_pod(self, member: str) -> Node | None:
         """Return the lost node on which `member` ran last, if its Pod was deleted by force; None otherwise.

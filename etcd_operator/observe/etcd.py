@@ -106,6 +106,10 @@ async def _ask(etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: b
     # Its metrics port does not say of which cluster it is.
     elsewhere = any(isinstance(answer, WrongClusterError) for answer in (status, agreed))
     view = MemberView(_or_unknown(status), _or_unknown(agreed), reads_ok=reads_ok and not elsewhere)
+    if isinstance(view.status, Unauthorized) and not isinstance(view.agreed, Unknown):
+        view = replace(view, agreed=view.status)  # some releases return the member list to everyone
+    if view.rejects_operator:
+        return replace(view, reads_ok=await etcd.reads_ok(endpoint, within=within) and not elsewhere)
     if isinstance(agreed, EtcdError) or (0 if isinstance(status, EtcdError) else status.revision) >= at_least:
         return view
     # The member may only have been catching up. Once it has returned the list, it has applied every committed write.

@@ -17,9 +17,10 @@ from etcd_operator.observe.in_place import read_restores, read_source_backup, ru
 from etcd_operator.observe.restore import parse_restore_pod, read_store
 from etcd_operator.observe.running_backups import read_running_backups
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, CLUSTER_UID, KEPT_CA, MARKED, is_replaced
+from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, CLUSTER_UID, KEPT_CA, MARKED, USER, is_replaced
 from etcd_operator.resources.quantity import whole_number
 from etcd_operator.resources.restore_pod import RESTORES
+from etcd_operator.resources.users import secret_of
 from etcd_operator.resources.volume_pod import OF_VOLUME
 
 if TYPE_CHECKING:
@@ -237,7 +238,12 @@ def _uid_label(body: Json) -> str:
 
 
 def _is_ours(kind: Kind, body: Json, uid: str) -> bool:
-    """Return whether the object belongs to the cluster `uid`: by label and, except for claims, by owner."""
+    """Return whether the object belongs to the cluster `uid`: by label and, except for claims, by owner.
+
+    The Secret of an EtcdUser belongs to whichever cluster has the name in its label.
+    """
+    if kind is Kind.SECRET and (user := _label(body, USER)):
+        return bool(body["metadata"]["name"] == secret_of(user))
     return _uid_label(body) == uid and (kind is Kind.CLAIM or parse.meta(body).owner == uid)
 
 

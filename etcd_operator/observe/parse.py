@@ -201,7 +201,9 @@ def secret(body: Json) -> Secret:
 
 def service(body: Json) -> Service:
     """A Service."""
-    return Service(meta(body), body["spec"])
+    ingress = body.get("status", {}).get("loadBalancer", {}).get("ingress") or ()
+    addresses = (each[key] for each in ingress for key in ("ip", "hostname") if each.get(key))
+    return Service(meta(body), body["spec"], tuple(addresses))
 
 
 def budget(body: Json) -> Budget:

@@ -9,6 +9,7 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import may_remove_dead, needed_to_add, quorum
 from etcd_operator.observation import Cause, Unauthorized, Unknown
+from etcd_operator.plan.facts.auth import auth_blockers
 from etcd_operator.plan.facts.credentials import may_bootstrap, unusable_cas
 from etcd_operator.plan.facts.hashes import hash_blockers
 from etcd_operator.plan.facts.images import wrong_images
@@ -36,8 +37,9 @@ if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState, Membership
 
 UNAUTHORIZED = (
-    "etcd rejects the operator because authentication is enabled: it can't change members, and recreated Pods get no "
-    "traffic; run etcdctl auth disable: the operator can only authenticate if tls.client is Mutual"
+    "etcd rejects the operator because authentication is enabled. Clients are served, but the operator can't repair, "
+    "resize, upgrade or back up the cluster. It needs a client certificate, which it only has if tls.client is Mutual: "
+    "run etcdctl auth disable, or restore a snapshot into such a cluster"
 )
 
 _REASON = {
@@ -65,6 +67,7 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
         *of_membership,
         *_of_members(state),
         *window_blockers(state),
+        *auth_blockers(state.observed),
     )
 
 

@@ -1,6 +1,6 @@
 """A plan is data: printable, comparable, testable.
 
-A step has the conditions under which it may run, and never a secret.
+A step has the conditions under which it may run, and never prints a secret.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ if TYPE_CHECKING:
 
     from etcd_operator.api.cluster import Json
     from etcd_operator.api.conditions import Action, BlockReason
+    from etcd_operator.etcd.auth import AuthChange
     from etcd_operator.observation import Meta
     from etcd_operator.pki import Profile
     from etcd_operator.record import MembershipRecord
@@ -106,13 +107,17 @@ class Certificate:
 
 @dataclass(frozen=True, slots=True)
 class SecretContent:
-    """What a Secret must contain: certificates, CA bundles (key to CA Secret) and plain texts."""
+    """What a Secret must contain: certificates, CA bundles (key to CA Secret) and plain texts.
+
+    A text of None is a key that it must not have. `user` is the EtcdUser that owns it instead of the cluster.
+    """
 
     name: str
     labels: dict[str, str]
     certificates: tuple[Certificate, ...]
     bundles: Mapping[str, str]
-    texts: Mapping[str, str]
+    texts: Mapping[str, str | None] = field(repr=False)
+    user: Meta | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,6 +190,14 @@ class DisarmAlarms:
 
 
 @dataclass(frozen=True, slots=True)
+class ChangeAuth:
+    """Change users and roles in this order, if they are still as observed."""
+
+    changes: tuple[AuthChange, ...]
+    why: str
+
+
+@dataclass(frozen=True, slots=True)
 class Compact:
     """Compact up to `revision`, and wait for all `members`. A later observation has the result."""
 
@@ -208,7 +221,7 @@ EtcdStep = MembershipChange | MoveLeader | Downgrade | DisarmAlarms
 LongStep = Compact | CompareHashes
 """These may take minutes, so they continue beside later reconciles."""
 
-Step = Create | Patch | Delete | CreateCA | KeepCA | WriteSecret | EtcdStep | LongStep
+Step = Create | Patch | Delete | CreateCA | KeepCA | WriteSecret | EtcdStep | ChangeAuth | LongStep
 """Steps on etcd run only if its member list is still the one that was observed."""
 
 

@@ -36,13 +36,15 @@ only at what was observed, and none relies on another one's step in the same pla
 | 21 | expand_volumes | the previous volume |
 | 22 | restore_first_member | the claim of the member |
 | 23 | disarm_alarms | a leader |
-| 24 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
-| 25 | ensure_pods | the Service, Secret and claim of the member |
-| 26 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
-| 27 | back_up | nothing: Jobs take the backups |
-| 28 | retire_volumes | a claim of the restored cluster is labelled with its ID |
+| 24 | sync_users | the Secret of each user |
+| 25 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
+| 26 | ensure_pods | the Service, Secret and claim of the member |
+| 27 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
+| 28 | back_up | nothing: Jobs take the backups |
+| 29 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
-With nothing else to do, keep_client_ca updates the copy of the client CA.
+With nothing else to do, keep_client_ca updates the copy of the client CA. NetworkPolicies are applied beside any plan,
+because the first Pod of a restore already needs its policy.
 
 check.py rejects a plan with a second disruption or a second change of the record. stalls.py reports a plan that has
 waited for too long.
@@ -68,6 +70,7 @@ from etcd_operator.plan.rules.corruption import record_hashes
 from etcd_operator.plan.rules.defragmentation import advance_round
 from etcd_operator.plan.rules.desired_members import select_members, sync_membership
 from etcd_operator.plan.rules.lifecycle import initialize, record_cluster_id, stay_hibernated, stop_all
+from etcd_operator.plan.rules.network import with_policies
 from etcd_operator.plan.rules.objects import add_to_service, apply_objects, expand_volumes, set_claim_owner
 from etcd_operator.plan.rules.pods import ensure_pods, request_volume_check, wait_for_members
 from etcd_operator.plan.rules.preconditions import check_preconditions
@@ -81,6 +84,7 @@ from etcd_operator.plan.rules.restore import (
 )
 from etcd_operator.plan.rules.retired import forget_abandoned, retire_volumes
 from etcd_operator.plan.rules.upgrades import set_version
+from etcd_operator.plan.rules.users import sync_users
 from etcd_operator.plan.stalls import with_stall
 from etcd_operator.plan.state import ClusterState
 
@@ -141,6 +145,7 @@ TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
     expand_volumes,
     restore_first_member,
     disarm_alarms,
+    sync_users,
     enable_traffic,
     ensure_pods,
     disrupt,
@@ -157,7 +162,9 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     """
     state = with_rollback(ClusterState(observed, start_check, entropy))
     decision = restore_in_place(state, _manage)
-    return with_stall(observed, _manage(state) if decision is None else checked(state, [decision]))
+    return with_policies(
+        state, with_stall(observed, _manage(state) if decision is None else checked(state, [decision]))
+    )
 
 
 def _manage(state: ClusterState) -> Plan:

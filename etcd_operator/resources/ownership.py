@@ -27,6 +27,15 @@ SIZING = f"{GROUP}/sizing"
 KEPT_CA = f"{GROUP}/kept-ca"
 """The label of the Secret with a copy of the client CA. The claims own it, not the EtcdCluster."""
 
+USER = f"{GROUP}/user"
+"""The label of an EtcdUser's Secret, with its name. The EtcdUser owns the Secret, which may outlive the cluster."""
+
+ROTATE = f"{GROUP}/rotate"
+"""The annotation with which a user asks for new credentials for an EtcdUser. Each new value starts a rotation."""
+
+SERVICE_ANNOTATIONS = f"{GROUP}/service-annotations"
+"""The annotation of a client Service to which `spec.service` was applied, with the keys of its annotations."""
+
 CREATED_FOR = f"{GROUP}/created-for"
 """The annotation of a claim with the name of the EtcdRestore during which it was created."""
 
@@ -90,6 +99,11 @@ def cluster_labels(identity: Identity) -> dict[str, str]:
 def member_labels(identity: Identity, member: str) -> dict[str, str]:
     """Return the labels of all objects of a member."""
     return {**cluster_labels(identity), MEMBER: member}
+
+
+def user_labels(identity: Identity, user: str) -> dict[str, str]:
+    """Return the labels of an EtcdUser's Secret. They lack the UID, because it also serves a recreated cluster."""
+    return {key: value for key, value in cluster_labels(identity).items() if key != CLUSTER_UID} | {USER: user}
 
 
 def is_replaced(cluster_uid: str) -> bool:

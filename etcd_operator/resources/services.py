@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.network import ServiceSettings
 from etcd_operator.resources.names import CLIENT_PORT, PEER_PORT
 from etcd_operator.resources.ownership import (
     CLUSTER_UID,
     MEMBER,
+    SERVICE_ANNOTATIONS,
     cluster_labels,
     member_labels,
     metadata,
@@ -16,6 +18,7 @@ from etcd_operator.resources.ownership import (
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
+    from etcd_operator.observation import Service
     from etcd_operator.resources.names import Identity
 
 _CLIENT = {"name": "client", "port": CLIENT_PORT, "targetPort": CLIENT_PORT, "protocol": "TCP"}
@@ -30,6 +33,27 @@ def client_service(identity: Identity) -> Json:
         cluster_labels(identity),
         {"selector": serving_selector(identity), "ports": [_CLIENT]},
     )
+
+
+def exposure(service: Service, settings: ServiceSettings | None) -> Json:
+    """Return the patch that applies `spec.service` to the client Service; empty if it needs none.
+
+    It is one patch, because annotations and source ranges may be what keeps a load balancer private. If the field is
+    removed, what it had set is undone. Other annotations stay.
+    """
+    present = service.meta.annotations
+    if settings is None and SERVICE_ANNOTATIONS not in present:
+        return {}
+    wanted = settings or ServiceSettings()
+    annotations: Json = dict.fromkeys(filter(None, present.get(SERVICE_ANNOTATIONS, "").split(",")))
+    annotations |= wanted.annotations
+    annotations[SERVICE_ANNOTATIONS] = None if settings is None else ",".join(sorted(wanted.annotations))
+    spec = {"type": wanted.type, "loadBalancerSourceRanges": list(wanted.source_ranges) or None}
+    if all(present.get(key) == value for key, value in annotations.items()) and all(
+        service.spec.get(key) == value for key, value in spec.items()
+    ):
+        return {}
+    return {"metadata": {"annotations": annotations}, "spec": spec}
 
 
 def member_service(identity: Identity, member: str) -> Json:

@@ -21,6 +21,7 @@ from etcd_operator.kube.errors import AlreadyExists, Conflict, NotFound, Refused
 from etcd_operator.plan.model import (
     REQUEUE_STABLE,
     Blocker,
+    ChangeAuth,
     Create,
     CreateCA,
     Delete,
@@ -267,6 +268,8 @@ def _key(step: Step) -> tuple[str, str]:
         if isinstance(step, Patch | Delete) and step.successor is not None:
             return "Restart", step.name
         return type(step).__name__, f"{changed.kind} {changed.name}"
+    if isinstance(step, ChangeAuth):
+        return "Change", "etcd's users"
     return type(step).__name__, _ALL_MEMBERS if isinstance(step, LongStep) else step.member
 
 

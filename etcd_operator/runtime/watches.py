@@ -112,6 +112,8 @@ def _registry(workers: Mapping[Kind, Workers]) -> kopf.OperatorRegistry:
         _watch_backups(registry, workers)
     if Kind.RESTORE in workers:
         _watch_restores(registry, workers)
+    if Kind.USER in workers:
+        _watch_users(registry, workers)
     return registry
 
 
@@ -143,6 +145,21 @@ def _watch_restores(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Work
 
     kopf.on.event(GROUP, VERSION, "etcdrestores", registry=registry)(restore_changed)
     kopf.on.event(GROUP, VERSION, "etcdclusters", registry=registry)(progressed)
+
+
+def _watch_users(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Workers]) -> None:
+    async def user_changed(
+        namespace: str | None, name: str | None, body: kopf.Body, event: kopf.RawEvent, **_: Any
+    ) -> None:
+        _wake(workers, Kind.CLUSTER, namespace, body.get("spec", {}).get("clusterName"), event)
+        _wake(workers, Kind.USER, namespace, name, event)
+
+    async def users_synced(namespace: str | None, status: kopf.Status, event: kopf.RawEvent, **_: Any) -> None:
+        for user in status.get("auth", {}).get("users", ()):
+            _wake(workers, Kind.USER, namespace, user["name"], event)
+
+    kopf.on.event(GROUP, VERSION, "etcdusers", registry=registry)(user_changed)
+    kopf.on.event(GROUP, VERSION, "etcdclusters", registry=registry)(users_synced)
 
 
 def _wake(

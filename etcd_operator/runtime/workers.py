@@ -46,7 +46,7 @@ ROUTINE_LOOKS = 50.0
 Key = tuple[Kind, str, str]
 """Kind, namespace and name."""
 
-_LOGGED = {Kind.CLUSTER: "cluster", Kind.BACKUP: "backup", Kind.RESTORE: "restore"}
+_LOGGED = {Kind.CLUSTER: "cluster", Kind.BACKUP: "backup", Kind.RESTORE: "restore", Kind.USER: "user"}
 """The log field for the object's name."""
 
 log = structlog.get_logger()

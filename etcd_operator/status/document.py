@@ -21,6 +21,7 @@ from etcd_operator.resources.names import Identity, cluster_endpoint
 from etcd_operator.resources.ownership import CLUSTER_UID, SERVING, TRUE
 from etcd_operator.resources.quantity import quantity
 from etcd_operator.resources.tuning import defaulted_settings
+from etcd_operator.status.access import auth_status, policies_status
 from etcd_operator.status.backups import backup_health
 from etcd_operator.status.conditions import conditions, degraded_reason, is_restoring
 from etcd_operator.status.health import health, is_hibernated, member_phase, members
@@ -74,6 +75,8 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "defaultedSettings": _defaulted_settings(observed, record),
         "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(observed)] or None,
         "backup": backup_health(observed).to_json() or None,
+        "auth": auth_status(observed),
+        "networkPolicies": policies_status(observed),
         "lastKnownRevision": of_all(memory, cluster.status) if lost or is_hibernated(observed, state) else None,
         "recovery": recovery(observed, plan, memory),
         "members": entries,

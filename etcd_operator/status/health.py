@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
-from etcd_operator.observation import Unknown
+from etcd_operator.observation import Unauthorized, Unknown
 from etcd_operator.resources.names import Identity, member_of
 
 if TYPE_CHECKING:
@@ -51,10 +51,15 @@ def health(observed: Observation) -> Health:
     ]
     views = observed.etcd.views
     healthy = sum(1 for name in voters if _serves(observed, name))
-    answered = any(not isinstance(view.status, Unknown) for view in views.values())
+    answered = any(not isinstance(view.status, Unknown) and not view.rejects_operator for view in views.values())
     running = sum(1 for name in voters if (pod := observed.pods.get(name)) is not None and pod.running)
-    agreed = not isinstance(observed.etcd.members, Unknown)
+    agreed = not isinstance(observed.etcd.members, Unknown) or (locked_out(observed) and healthy > 0)
     return Health(len(voters), healthy, agreed=agreed, asked=answered or running < quorum(len(voters)))
+
+
+def locked_out(observed: Observation) -> bool:
+    """Return whether etcd rejects the operator, because a user has enabled authentication by hand."""
+    return isinstance(observed.etcd.members, Unauthorized)
 
 
 def is_hibernated(observed: Observation, state: Health) -> bool:
@@ -94,8 +99,13 @@ def member_phase(observed: Observation, name: str) -> tuple[str, str]:
 
 
 def _serves(observed: Observation, name: str) -> bool:
-    """Return whether the member serves linearizable reads under the ID that etcd lists for it."""
+    """Return whether the member serves linearizable reads under the ID that etcd lists for it.
+
+    If it rejects the operator, its metrics port must confirm that, which it does only without alarms.
+    """
     view = observed.etcd.views.get(name)
+    if view is not None and view.rejects_operator and locked_out(observed):
+        return view.reads_ok
     if view is None or not view.healthy or isinstance(view.status, Unknown):
         return False
     entry = next((each for member, each in members(observed) if member == name), None)

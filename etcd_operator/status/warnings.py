@@ -11,6 +11,7 @@ from etcd_operator.api.conditions import WarningReason
 from etcd_operator.etcd.quorum import single_point_of_failure, survives_loss
 from etcd_operator.observation import Unknown, places_of
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_FOR, is_replaced
+from etcd_operator.status.access import auth_warnings
 from etcd_operator.status.backup_warnings import backup_warnings
 from etcd_operator.status.capacity import almost_full, low_memory, small_volume
 from etcd_operator.status.maintenance import fragmented, uncompared
@@ -44,6 +45,7 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         WarningReason.OLD_MEMBERS_MAY_RUN: _old_members(observed),
         WarningReason.UNUSED_VOLUMES: _unused_volumes(observed),
         **backup_warnings(observed),
+        **auth_warnings(observed),
     }
     return tuple(StatusWarning(reason, message) for reason, message in found.items() if message is not None)
 
@@ -67,7 +69,7 @@ def _ignored_restore(observed: Observation) -> str | None:
 
 def _missing_user(observed: Observation) -> str | None:
     restore = observed.cluster.record.restore
-    if restore is None or not restore.missing_user:
+    if restore is None or not restore.missing_user or observed.cluster.spec.auth is not None:
         return None
     user = restore.missing_user
     return (

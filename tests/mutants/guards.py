@@ -25,6 +25,7 @@ from tests.mutants import (
     start_check,
     unsaved,
     upgrade,
+    users,
     volumes,
 )
 
@@ -51,5 +52,6 @@ ALL = (
     *rollout.ALL,
     *start_check.ALL,
     *upgrade.ALL,
+    *users.ALL,
     *volumes.ALL,
 )

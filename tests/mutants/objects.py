@@ -260,8 +260,8 @@ MEMBERS = (
             "",
         ),
         ("a member that is about to restart gets no traffic again", "        and not is_next(state, member)\n", ""),
-        ("a member that never started gets no traffic", "        and entry.started\n", ""),
-        ("a learner gets no traffic", "        and not entry.is_learner\n", ""),
+        ("a member that never started gets no traffic", " and entry.started and", " and"),
+        ("a learner gets no traffic", " and not entry.is_learner and", " and"),
         (
             "a member that may still bootstrap gets no traffic",
             "        and bootstrap_disabled(state, member)\n        and not",
@@ -433,8 +433,8 @@ SUPPORTING_OBJECTS = (
         ),
         (
             "labels that a user added to a selector are removed",
-            "patch: Json = dict.fromkeys(present.keys() - wanted.keys())",
-            "patch: Json = {}",
+            'merge_patch(present.get("selector", {}), wanted["selector"])',
+            'wanted["selector"]',
         ),
         (
             "a port that a user added is kept",

@@ -103,8 +103,8 @@ STEPS = mutations(
     ),
     (
         "clients connect only when each write is on two disks",
-        "if len(membership.in_quorum) < min(2, state.spec.replicas):",
-        "if not membership.in_quorum:",
+        "if len(membership.in_quorum) < min(2, state.spec.replicas) or",
+        "if not membership.in_quorum or",
     ),
     (
         "clients connect only when etcd accepts writes",

@@ -14,6 +14,7 @@ from tests.simulation.reconfiguration import Refused
 
 if TYPE_CHECKING:
     from etcd_operator.etcd.client import Endpoint
+    from tests.simulation.auth_store import AuthCall
     from tests.simulation.etcd import Etcd
     from tests.simulation.process import Process
     from tests.simulation.raft import DataDirectory
@@ -167,7 +168,7 @@ class Change:
     """A change on its way to one member."""
 
     at: Endpoint
-    what: Add | Remove | Promote | MoveLeader | Downgrade | Compact | Disarm
+    what: Add | Remove | Promote | MoveLeader | Downgrade | Compact | Disarm | AuthCall
 
     def __str__(self) -> str:
         return f"ask {self.at.member} to {self.what}"

@@ -5,8 +5,10 @@ from __future__ import annotations
 import hashlib
 from typing import TYPE_CHECKING
 
+from etcd_operator.etcd.auth import AuthStatus
 from etcd_operator.etcd.client import KeyspaceHash, Member, MemberList, Read, Status
 from etcd_operator.etcd.errors import UnreachableError
+from tests.simulation.auth_store import AuthCall, common_name, store_in
 from tests.simulation.changes import Add, Change, Compact, Disarm, Downgrade, MoveLeader, Promote, Remove
 from tests.simulation.dial import dial, dial_voter, rejection_error, timeout_error, where
 
@@ -44,6 +46,7 @@ class SimEtcdClient:
         self._require_reached(at, "Status")
         process = dial(view, at, "Status")
         data, leader = process.data, view.leader_of(process)
+        _require_user(at, process.data, "Status")
         if process.learns and leader is None:
             # A learner never asks for votes, and so never notices that its leader is gone (raft.go, tickElection).
             leader = next((one for one in view.leaders if one.data.cluster_id == data.cluster_id), None)
@@ -80,6 +83,7 @@ class SimEtcdClient:
         """See `EtcdClient.member_list`. Afterwards, the member's status has every committed write."""
         process = self._dial_voter(at, "MemberList")
         agreed = self._leader(at, process, "MemberList").data
+        _require_user(at, agreed, "MemberList")
         self._applied[at.member] = agreed.log.revision
         return _list(agreed, process)
 
@@ -103,6 +107,13 @@ class SimEtcdClient:
         """See `EtcdClient.put`."""
         self._wire.require_alive()
         process = dial_voter(self._etcd, at, "Put")
+        certificate = at.tls and at.tls.certificate  # an application without one has a password
+        if (
+            certificate
+            and (leader := self._etcd.leader_of(process))
+            and not store_in(leader.data.log).allows(common_name(certificate), key)
+        ):
+            raise rejection_error(at, "Put", "permission denied")
         if not self._etcd.put(process, key, value):
             raise timeout_error(at, "Put", changes=True)
         return self._etcd.require_leader(process).data.log.revision
@@ -147,6 +158,31 @@ class SimEtcdClient:
         """See `EtcdClient.compact`."""
         self._change(Change(at, Compact()))
 
+    async def auth_status(self, at, *, within):  # noqa: ARG002
+        """See `EtcdClient.auth_status`."""
+        store = self._store(at, "AuthStatus")
+        return AuthStatus(store.enabled, store.revision)
+
+    async def users_and_roles(self, at, *, within):  # noqa: ARG002
+        """See `EtcdClient.users_and_roles`."""
+        store = self._store(at, "UserList")
+        return tuple(store.users), tuple(store.roles)
+
+    async def roles_of(self, at, user, *, within):  # noqa: ARG002
+        """See `EtcdClient.roles_of`."""
+        return self._store(at, "UserGet").users[user]
+
+    async def permissions_of(self, at, role, *, within):  # noqa: ARG002
+        """See `EtcdClient.permissions_of`."""
+        return self._store(at, "RoleGet").roles[role]
+
+    async def change_auth(self, at, change, *, within):  # noqa: ARG002
+        """See `EtcdClient.change_auth`."""
+        self._change(Change(at, AuthCall(change)))
+
+    def _store(self, at, call):
+        return store_in(self._leader(at, self._dial_voter(at, call), call).data.log)
+
     async def retain_only(self, members: Collection[str]) -> None:
         """See `EtcdClient.retain_only`: there are no connections to close."""
 
@@ -185,6 +221,11 @@ class SimEtcdClient:
             lambda: change.carry_out(self._etcd),
             lost=lambda: timeout_error(change.at, type(change.what).__name__, changes=True),
         )
+
+
+def _require_user(at, data, call):
+    if not (at.tls and at.tls.certificate) and store_in(data.log).enabled:
+        raise rejection_error(at, call, "user name is empty")
 
 
 def _minor(minor: int) -> str:

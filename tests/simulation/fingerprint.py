@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.names import BOOTSTRAP_DISABLED
+from etcd_operator.resources.names import BOOTSTRAP_DISABLED, SUFFIX_ALPHABET
 from etcd_operator.resources.ownership import TRAFFIC_STOPPED_AT
 from etcd_operator.resources.restore_pod import RESTORES
 from etcd_operator.resources.secret import INITIAL_CLUSTER
 from etcd_operator.startcheck.check import members_of
+from tests.simulation.auth_invariants import users_in
 from tests.simulation.kubernetes import secret_data
 from tests.simulation.lineage import owed
 from tests.simulation.reconfiguration import HEALTH_INTERVAL
@@ -50,12 +51,14 @@ _IGNORED = (
     "acceptedAt",
 )
 _BLOB = re.compile(r"blob:[0-9a-f]{16}")
+_USERNAME = re.compile(rf"-[{SUFFIX_ALPHABET}]{{8}}\b")
 _CACHE: dict[str, tuple[str, ...]] = {}
 
 
 def fingerprint(world: World) -> str:
     """Return a digest that is equal for equal moments."""
-    text = "\n".join((*_objects(world), *_machines(world), *_clocks(world), *_history(world)))
+    text = "\n".join((*_objects(world), *_machines(world), *_clocks(world), *_history(world), *users_in(world)))
+    text = _USERNAME.sub("-SUFFIX", text)
     lines = sorted(_renamed(text, world).split("\n"))
     blobs: dict[str, str] = {}
     numbered = _BLOB.sub(lambda found: blobs.setdefault(found[0], f"blob {len(blobs)}"), "\n".join(lines))

@@ -308,6 +308,8 @@ def _touches_only_its_own(world: World, call: Call) -> None:
     owners = {owner["uid"] for owner in metadata.get("ownerReferences", ())}
     if (call.kind is Kind.CLAIM and not owners) or KEPT_CA in metadata.get("labels", {}):
         owners = {metadata.get("labels", {}).get(CLUSTER_UID)}
+    if owners & {user["metadata"]["uid"] for user in world.server.list(Kind.USER)}:
+        return
     # A restore releases and marks the claims of the clusters that it has replaced, also of a deleted EtcdCluster.
     replaced = call.kind is Kind.CLAIM and metadata.get("labels", {}).get(CLUSTER_ID) in world.lineage.earlier
     require(

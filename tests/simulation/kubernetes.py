@@ -246,7 +246,7 @@ def _admitted(kind: Kind, body: Json) -> Json:
             body["status"] = {"phase": "Pending"}
         case Kind.POD:
             body["status"] = {"phase": "Pending", "qosClass": "Burstable"}
-        case Kind.CLUSTER | Kind.BACKUP | Kind.RESTORE:
+        case Kind.CLUSTER | Kind.BACKUP | Kind.RESTORE | Kind.USER:
             body["metadata"]["generation"] = 1
         case _:
             pass

@@ -16,6 +16,7 @@ from tests.simulation import (
     restores,
     rollbacks,
     rollouts,
+    users,
     volume_changes,
 )
 
@@ -50,5 +51,6 @@ ALL = (
     *injections.ALL,
     *rollbacks.ALL,
     *rollouts.ALL,
+    *users.ALL,
     *volume_changes.ALL,
 )

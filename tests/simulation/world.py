@@ -29,7 +29,13 @@ from etcd_operator.runtime.events import Recorder
 from etcd_operator.runtime.lease import MAX_BYTES
 from etcd_operator.runtime.metrics import Metrics
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
-from tests.simulation import invariants, maintenance_invariants, restore_invariants, rollback_invariants
+from tests.simulation import (
+    auth_invariants,
+    invariants,
+    maintenance_invariants,
+    restore_invariants,
+    rollback_invariants,
+)
 from tests.simulation.changes import Change
 from tests.simulation.controllers import collect_garbage, expand_volumes, release_claims, take_backups
 from tests.simulation.etcd import Etcd
@@ -304,6 +310,7 @@ class World:
             _nodes=replace(self.operator._nodes),  # noqa: SLF001
             _steps=Calls(),
             history=deepcopy(self.operator.history),
+            access=replace(self.operator.access),
             _events=Calls(),
             memory=_memory(fate.lease) if fate.frozen else deepcopy(self.operator.memory),
         )
@@ -369,6 +376,7 @@ class World:
             restore_invariants.check_call(self, call, late=False)
             rollback_invariants.check_call(self, call)
             maintenance_invariants.check_call(self, call)
+            auth_invariants.check_call(self, call)
         except invariants.Violated as violated:
             self._violated = violated  # the operator may report another error of the same reconcile
             raise

@@ -98,6 +98,28 @@ spec:
                     (self.tls.peer == 'Mutual') == (oldSelf.tls.peer == 'Mutual')
                   fieldPath: .tls
                   message: "spec.tls can't be changed: use the previous values"
+                - rule: "!has(self.auth) || self.tls.client == 'Mutual'"
+                  fieldPath: .auth
+                  message: >-
+                    the operator logs in with a client certificate, so auth needs tls.client: Mutual. Clients with a
+                    password work in that mode, too: use an EtcdUser with method: Password
+                - rule: >-
+                    !has(self.auth) || !self.auth.enabled || self.allowUnsafeVersion ||
+                    !self.version.matches('^3\\.(5\\.([12]?[0-9]|3[0-2])|6\\.([0-9]|1[0-3])|7\\.0)$')
+                  fieldPath: .auth.enabled
+                  message: >-
+                    with this version of etcd, clients can get around their permissions: use at least 3.5.33, 3.6.14 or
+                    3.7.1, or set allowUnsafeVersion: true
+                - rule: "!has(self.service) || self.service.type == 'ClusterIP' || self.tls.client == 'Mutual'"
+                  fieldPath: .service.type
+                  message: >-
+                    without client certificates, everyone who reaches the address could read and write: use type:
+                    ClusterIP, or a cluster with tls.client: Mutual
+                - rule: >-
+                    !has(self.service) || !has(self.service.loadBalancerSourceRanges) ||
+                    size(self.service.loadBalancerSourceRanges) == 0 || self.service.type == 'LoadBalancer'
+                  fieldPath: .service.loadBalancerSourceRanges
+                  message: "only a load balancer has source ranges: set type: LoadBalancer, or remove them"
                 - rule: >-
                     !isQuantity(string(self.storage.size)) || !isQuantity(string(self.etcd.quota)) ||
                     quantity(string(self.storage.size)).isGreaterThan(quantity(string(self.etcd.quota)))
@@ -826,6 +848,93 @@ spec:
                       type: string
                       default: Mutual
                       enum: [Mutual, Disabled, "Off"]
+                auth:
+                  description: |-
+                    etcd's authentication, and with it the EtcdUsers of this cluster. Removing this field doesn't disable
+                    authentication.
+                  type: object
+                  required: [enabled]
+                  properties:
+                    enabled:
+                      description: |-
+                        Whether etcd enforces permissions. With false, EtcdUsers get their Secrets, but every client may
+                        do everything.
+                      type: boolean
+                    defaultClient:
+                      description: What the certificate in the Secret NAME-client may do. Root is everything, None nothing.
+                      type: string
+                      default: Root
+                      enum: [Root, None]
+                service:
+                  description: How the client Service is exposed. Without this field, your own edits of the Service stay.
+                  type: object
+                  properties:
+                    type:
+                      description: The type of the Service. A load balancer must pass TCP through, without ending TLS.
+                      type: string
+                      default: ClusterIP
+                      enum: [ClusterIP, NodePort, LoadBalancer]
+                    annotations:
+                      description: Annotations of the Service, such as those that configure a load balancer.
+                      type: object
+                      maxProperties: 64
+                      additionalProperties: {type: string}
+                      x-kubernetes-validations:
+                        - rule: self.all(k, !k.startsWith('etcd-operator.dev/'))
+                          message: "keys that begin with etcd-operator.dev/ are the operator's: use another key"
+                    loadBalancerSourceRanges:
+                      description: The networks that the load balancer admits. The default is all.
+                      type: array
+                      maxItems: 64
+                      items: &cidr
+                        type: string
+                        maxLength: 49
+                        x-kubernetes-validations:
+                          - rule: self.matches('^([0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9a-fA-F.]*:[0-9a-fA-F:.]+)/[0-9]{1,3}$')
+                            message: use a network with its length, such as 192.0.2.0/24, or 192.0.2.7/32 for one address
+                networkPolicy:
+                  description: |-
+                    Creates NetworkPolicies that admit only what the cluster needs, and the peers below. They also work in
+                    a namespace that denies everything by default.
+                  type: object
+                  properties:
+                    clients:
+                      description: 'Who may connect to the client port. "podSelector: {}" is every Pod of this namespace.'
+                      type: array
+                      maxItems: 32
+                      items: &peer
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))
+                            message: >-
+                              use podSelector, namespaceSelector or both, or only ipBlock. For all Pods of this
+                              namespace, write "podSelector: {}"
+                        properties:
+                          podSelector: &selector
+                            type: object
+                            properties:
+                              matchLabels: {type: object, additionalProperties: {type: string}}
+                              matchExpressions:
+                                type: array
+                                items:
+                                  type: object
+                                  required: [key, operator]
+                                  properties:
+                                    key: {type: string}
+                                    operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
+                                    values: {type: array, items: {type: string}}
+                          namespaceSelector: *selector
+                          ipBlock:
+                            type: object
+                            required: [cidr]
+                            properties:
+                              cidr: *cidr
+                              except: {type: array, maxItems: 32, items: *cidr}
+                    metrics:
+                      description: Who may connect to the metrics port, such as Prometheus.
+                      type: array
+                      maxItems: 32
+                      items: *peer
                 recovery:
                   description: How lost members are replaced.
                   type: object
@@ -1163,6 +1272,37 @@ spec:
                     revision: {type: integer, format: int64}
                     member: {type: string}
                     at: {type: string, format: date-time}
+                auth:
+                  description: etcd's users, as the operator has last read them.
+                  type: object
+                  properties:
+                    enabled: {type: boolean, description: Whether etcd enforces permissions.}
+                    synced: {type: boolean, description: Whether this cluster's users have ever been as specified.}
+                    users:
+                      description: How far each EtcdUser is. Its own status explains that.
+                      type: array
+                      items:
+                        type: object
+                        required: [name, uid, generation, reason]
+                        properties:
+                          name: {type: string}
+                          uid: {type: string}
+                          generation: {type: integer, format: int64}
+                          reason: {type: string}
+                          username: {type: string}
+                          rotated: {type: string}
+                    removing:
+                      description: Users that the operator is about to delete, because no Secret names them.
+                      type: array
+                      items: {type: string}
+                    otherUsers:
+                      description: The first 20 users that the operator didn't create and never changes.
+                      type: array
+                      items: {type: string}
+                networkPolicies:
+                  description: The NetworkPolicies of spec.networkPolicy.
+                  type: array
+                  items: {type: string}
                 onDelete: {type: string, description: "Deprecated: use whenDeleted."}
                 storage: {type: string, description: "Deprecated: use largestVolume."}
                 warning: {type: string, description: "Deprecated: use warnings."}

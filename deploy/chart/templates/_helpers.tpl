@@ -33,10 +33,10 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 {{/* The operator's permissions in the namespaces that it watches. It uses each of these verbs. */}}
 {{- define "etcd-operator.rules" -}}
 - apiGroups: [etcd-operator.dev]
-  resources: [etcdclusters, etcdrestores]
+  resources: [etcdclusters, etcdrestores, etcdusers]
   verbs: [get, list, watch]
 - apiGroups: [etcd-operator.dev]
-  resources: [etcdclusters/status, etcdrestores/status]
+  resources: [etcdclusters/status, etcdrestores/status, etcdusers/status]
   verbs: [patch]
 # Some distributions require this to create objects that an EtcdCluster or an EtcdBackup owns.
 - apiGroups: [etcd-operator.dev]
@@ -67,6 +67,9 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [list, watch, create, patch]
+- apiGroups: [networking.k8s.io]
+  resources: [networkpolicies]
+  verbs: [list, create, patch, delete]
 # Events say why a Pod doesn't start, or why a claim isn't bound.
 - apiGroups: [""]
   resources: [events]

@@ -10,12 +10,14 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Unknown
 from etcd_operator.pki import KeyPair, Profile, reissue_reason
 from etcd_operator.plan.facts.credentials import ca_secrets, initial_cluster_value, may_create_ca, unusable_cas
+from etcd_operator.plan.facts.logins import next_credentials
 from etcd_operator.plan.facts.minimum_revision import minimum_revision_texts
 from etcd_operator.plan.model import Certificate, CreateCA, KeepCA, Plan, SecretContent, WriteSecret
 from etcd_operator.plan.state import act
 from etcd_operator.resources import secret as keys
 from etcd_operator.resources.names import cluster_endpoint, peer_names, server_names
-from etcd_operator.resources.ownership import KEPT_CA, TRUE, cluster_labels, member_labels
+from etcd_operator.resources.ownership import KEPT_CA, TRUE, cluster_labels, member_labels, user_labels
+from etcd_operator.resources.users import secret_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -87,6 +89,13 @@ def _wanted(state: ClusterState) -> Iterator[SecretContent]:
     for member in state.record.all_members:
         if member in state.observed.secrets or _may_know(state, member):
             yield _member(state, member)
+    for user, credentials in next_credentials(state):
+        login = credentials.current
+        # etcd's HTTP gateway rejects a certificate with a common name.
+        leaves = _client_certificate(tls.client, login.username if login and not login.password else "", client_ca)
+        texts = {keys.ENDPOINTS: cluster_endpoint(identity, tls), **credentials.texts()}
+        name = user.meta.name
+        yield SecretContent(secret_of(name), user_labels(identity, name), leaves, bundles, texts, user.meta)
 
 
 def _may_know(state: ClusterState, member: str) -> bool:
@@ -137,7 +146,9 @@ def _write(state: ClusterState, wanted: SecretContent, able: set[str]) -> WriteS
             wanted, None, tuple(leaf.prefix for leaf in wanted.certificates), f"creating Secret {wanted.name}"
         )
     issue = {leaf.prefix: reason for leaf in signed.certificates if (reason := _reissue(state, found, leaf))}
-    stale = [key for key, text in signed.texts.items() if found.data.get(key) != text.encode()]
+    stale = [
+        key for key, text in signed.texts.items() if found.data.get(key) != (None if text is None else text.encode())
+    ]
     stale += [key for key, name in signed.bundles.items() if found.data.get(key) != _bundle(state, name)]
     if not issue and not stale:
         return None

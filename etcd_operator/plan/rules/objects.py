@@ -9,6 +9,7 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.auth import keeps_clients_out
 from etcd_operator.plan.facts.credentials import bootstrap_disabled, may_bootstrap
 from etcd_operator.plan.facts.joining import promotable
 from etcd_operator.plan.facts.restarts import is_next
@@ -19,6 +20,7 @@ from etcd_operator.plan.state import act, wait
 from etcd_operator.resources.budget import budget_selector, disruption_budget
 from etcd_operator.resources.claim import member_claim
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.merge_patch import merge_patch
 from etcd_operator.resources.ownership import (
     CLUSTER_ID,
     INSTANCE,
@@ -28,7 +30,7 @@ from etcd_operator.resources.ownership import (
     serving_label,
 )
 from etcd_operator.resources.quantity import quantity, whole_number
-from etcd_operator.resources.services import client_service, member_service
+from etcd_operator.resources.services import client_service, exposure, member_service
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -154,7 +156,7 @@ def _is_unmarked(state: ClusterState, member: str) -> bool:
 
 
 def _wrong_services(state: ClusterState) -> Iterator[Step]:
-    """Undo changes of selectors and ports. The type of a Service and additional ports belong to users."""
+    """Undo changes of selectors and ports. Additional ports belong to users, and without `spec.service` the type."""
     identity = state.identity
     wanted = {identity.client_service: client_service(identity)}
     wanted |= {member: member_service(identity, member) for member in state.record.all_members}
@@ -162,13 +164,17 @@ def _wrong_services(state: ClusterState) -> Iterator[Step]:
         service = state.observed.services.get(name)
         if service is not None and (patch := _redirected(service.spec, body["spec"])):
             yield Patch(Kind.SERVICE, service.meta, {"spec": patch}, f"someone has changed its {', '.join(patch)}")
+        elif (
+            service is not None and name == identity.client_service and (patch := exposure(service, state.spec.service))
+        ):
+            yield Patch(Kind.SERVICE, service.meta, patch, "applying spec.service")
 
 
 def _redirected(present: Json, wanted: Json) -> Json:
     """Return the merge patch after which a Service selects the right Pods and ports."""
     patch: Json = {}
     if present.get("selector", {}) != wanted["selector"]:
-        patch["selector"] = _merge_patch(present.get("selector", {}), wanted["selector"])
+        patch["selector"] = merge_patch(present.get("selector", {}), wanted["selector"])
     if not all(any(port.items() <= found.items() for found in present.get("ports", ())) for port in wanted["ports"]):
         patch["ports"] = _with_ports(present.get("ports", ()), wanted["ports"])
     unready = wanted.get("publishNotReadyAddresses", False)
@@ -199,18 +205,10 @@ def _wrong_budget(state: ClusterState) -> Iterator[Step]:
         reasons.append(f"the quorum of {voters} is {quorum(voters)}")
     selector = budget_selector(identity)
     if budget.selector != selector:
-        patch["selector"] = _merge_patch(budget.selector, selector)
+        patch["selector"] = merge_patch(budget.selector, selector)
         reasons.append("it selected other Pods")
     if patch:
         yield Patch(Kind.BUDGET, budget.meta, {"spec": patch}, ", ".join(reasons))
-
-
-def _merge_patch(present: Json, wanted: Json) -> Json:
-    """Return the merge patch after which an object has exactly what is wanted."""
-    patch: Json = dict.fromkeys(present.keys() - wanted.keys())
-    for key, value in wanted.items():
-        patch[key] = _merge_patch(present.get(key) or {}, value) if isinstance(value, dict) else value
-    return patch
 
 
 def _voters(state: ClusterState) -> int | None:
@@ -246,13 +244,20 @@ def _relabelled(state: ClusterState) -> Iterator[Patch]:
                 yield Patch(kind, found.meta, {"metadata": {"labels": wrong}}, why)
 
 
-def _answers(state: ClusterState, member: str) -> bool:
-    view = state.observed.etcd.views.get(member)
-    return view is not None and not isinstance(view.status, Unknown)
+def _is_serving_voter(state: ClusterState, member: str) -> bool:
+    """Return whether etcd lists the member as a voter, and it answers.
+
+    If a user has enabled authentication by hand, there may be no list. But only a voter rejects the request for it.
+    """
+    view, entry = state.observed.etcd.views.get(member), state.etcd_member(member)
+    if view is None:
+        return False
+    if isinstance(state.observed.etcd.members, Unknown):
+        return view.rejects_operator
+    return entry is not None and entry.started and not entry.is_learner and not isinstance(view.status, Unknown)
 
 
 def _may_serve(state: ClusterState, member: str) -> bool:
-    entry = state.etcd_member(member)
     leaving = state.record.removing
     return (
         state.record.accepts_clients
@@ -261,10 +266,8 @@ def _may_serve(state: ClusterState, member: str) -> bool:
         and (leaving is None or leaving.member != member)
         and not is_next(state, member)
         and not state.record.maintenance.hashes.suspects(member)
-        and entry is not None
-        and entry.started
-        and not entry.is_learner
-        and _answers(state, member)
+        and _is_serving_voter(state, member)
+        and not keeps_clients_out(state.observed)
         and bootstrap_disabled(state, member)
         and not _is_unmarked(state, member)
     )

@@ -9,7 +9,7 @@ from etcd_operator.plan.facts.credentials import bootstrap_disabled
 from etcd_operator.plan.facts.versions import unsafe_version_reason
 from etcd_operator.plan.model import Blocker, Plan
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER_UID, is_replaced
+from etcd_operator.resources.ownership import CLUSTER_UID, USER, is_replaced
 
 if TYPE_CHECKING:
     from etcd_operator.observation import UnownedObject
@@ -125,7 +125,7 @@ def _bootstrapped_once(state: ClusterState) -> str:
     While a cluster is restored, its first members have such Secrets from the beginning, also if they are given up.
     """
     observed, given_up = state.observed, {each.member for each in state.record.pending_cleanup}
-    for name in observed.secrets:
+    for name in (name for name, secret in observed.secrets.items() if USER not in secret.meta.labels):
         if state.record.restore is None and name not in given_up and bootstrap_disabled(state, name):
             return f"Secret {name}"
     return next((f"Pod {pod.meta.name}" for pod in observed.pods.values() if pod.receives_traffic), "")
@@ -136,7 +136,7 @@ def _remains(state: ClusterState) -> str:
     found = (
         ("claim", observed.claims),
         ("Pod", observed.pods),
-        ("Secret", observed.secrets),
+        ("Secret", [name for name, secret in observed.secrets.items() if USER not in secret.meta.labels]),
         ("Service", observed.services),
         ("budget", observed.budgets),
     )

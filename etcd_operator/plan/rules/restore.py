@@ -20,6 +20,7 @@ from etcd_operator.agent_api.name_set import may_have
 from etcd_operator.agent_api.reports import Snapshot
 from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Cause
+from etcd_operator.plan.facts.auth import is_settled
 from etcd_operator.plan.facts.credentials import bootstrap_disabled
 from etcd_operator.plan.facts.loss import loss, node_outage
 from etcd_operator.plan.facts.restore import (
@@ -254,7 +255,7 @@ def record_restored(state: ClusterState) -> Plan | None:
     if any(restore_blockers(state)):
         return Plan(Action.RESTORE_BACKUP, f"{record.restore.path} is restored, but etcd doesn't start on it", record)
     snapshot, user = pod.reports.snapshot or Snapshot(record.restore.revision), state.identity.client_secret
-    missing = snapshot.authentication and not may_have(snapshot.users, user)
+    missing = snapshot.authentication and state.spec.auth is None and not may_have(snapshot.users, user)
     restored = replace(
         record.restore,
         phase=RestorePhase.JOINING,
@@ -307,11 +308,14 @@ def disarm_alarms(state: ClusterState) -> Plan | None:
 
 
 def complete_restore(state: ClusterState) -> Plan | None:
-    """Let clients connect once two members have the data, or the only one, so that each write is on two disks."""
+    """Let clients connect once two members have the data, or the only one, so that each write is on two disks.
+
+    The backup has the users of its time, including revoked ones, so those must have been corrected, too.
+    """
     membership, record = state.membership, state.record
     if record.restore is None or record.accepts_clients or membership is None or state.observed.etcd.alarms:
         return None
-    if len(membership.in_quorum) < min(2, state.spec.replicas):
+    if len(membership.in_quorum) < min(2, state.spec.replicas) or not is_settled(state.observed):
         return None
     complete = replace(record.restore, phase=RestorePhase.COMPLETE, copies=())
     why = (

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
 GROUPS = {
     "etcdclusters": "etcd-operator.dev",
+    "etcdusers": "etcd-operator.dev",
+    "networkpolicies": "networking.k8s.io",
     "poddisruptionbudgets": "policy",
     "leases": "coordination.k8s.io",
     "clusterroles": "rbac.authorization.k8s.io",
@@ -30,6 +32,9 @@ NEEDED = [
     *((verb, "etcdclusters", "shop") for verb in ("get", "list", "watch")),
     ("patch", "etcdclusters/status", "shop"),
     ("update", "etcdclusters/finalizers", "shop"),
+    *((verb, "etcdusers", "shop") for verb in ("get", "list", "watch")),
+    ("patch", "etcdusers/status", "shop"),
+    *((verb, "networkpolicies", "shop") for verb in ("list", "create", "patch", "delete")),
     *((verb, kind, "shop") for kind in OWNED for verb in ("list", "watch", "create", "patch", "delete")),
     ("get", "persistentvolumeclaims", "shop"),
     *((verb, "services", "shop") for verb in ("list", "watch", "create", "patch", "delete")),
@@ -42,6 +47,7 @@ NEEDED = [
 ]
 
 NEVER = [
+    *((verb, "etcdusers", "shop") for verb in ("create", "update", "patch", "delete")),
     *((verb, "etcdclusters", "shop") for verb in ("create", "update", "patch", "delete", "deletecollection")),
     *(("deletecollection", kind, "shop") for kind in (*OWNED, "services", "poddisruptionbudgets")),
     *((verb, "pods/exec", "shop") for verb in ("get", "create")),

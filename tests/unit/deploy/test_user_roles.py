@@ -16,8 +16,12 @@ WRITE = ("create", "update", "patch", "delete", "deletecollection")
 @pytest.mark.parametrize(
     ("role", "verbs", "resources"),
     [
-        ("view", READ, ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdrestores", "etcdbackupstores")),
-        ("edit", WRITE, ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdrestores")),
+        (
+            "view",
+            READ,
+            ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdrestores", "etcdusers", "etcdbackupstores"),
+        ),
+        ("edit", WRITE, ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdrestores", "etcdusers")),
         ("admin", WRITE, ("etcdbackupstores",)),
     ],
 )

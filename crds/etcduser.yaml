@@ -1,0 +1,130 @@
+# The API of an EtcdUser. docs/reference/etcduser.md describes it.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: etcdusers.etcd-operator.dev
+  annotations:
+    helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  group: etcd-operator.dev
+  scope: Namespaced
+  names:
+    kind: EtcdUser
+    listKind: EtcdUserList
+    plural: etcdusers
+    singular: etcduser
+    categories: [etcd-operator]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      selectableFields:
+        - jsonPath: .spec.clusterName
+      additionalPrinterColumns:
+        - {name: Cluster, type: string, jsonPath: .spec.clusterName}
+        - {name: Method, type: string, jsonPath: .spec.method}
+        - {name: Secret, type: string, jsonPath: .status.secretName}
+        - {name: State, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
+        - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+        - {name: Message, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
+      schema:
+        openAPIV3Schema:
+          description: |-
+            EtcdUser gives an application its own user in etcd, its key prefixes, and the Secret NAME-etcd-user. Deleting
+            it revokes the credentials. The keys stay.
+          type: object
+          required: [spec]
+          x-kubernetes-validations:
+            - rule: size(self.metadata.name) <= 52
+              message: "the name may have at most 52 characters, because certificates include it: use a shorter one"
+          properties:
+            apiVersion: {type: string}
+            kind: {type: string}
+            metadata: {type: object}
+            spec:
+              description: The cluster, how the application logs in, and what it may do.
+              type: object
+              required: [clusterName]
+              x-kubernetes-validations:
+                - rule: (has(self.root) && self.root) != (has(self.permissions) && size(self.permissions) > 0)
+                  message: >-
+                    set either permissions, such as [{prefix: /app/, access: ReadWrite}], or root: true
+              properties:
+                clusterName:
+                  description: The EtcdCluster in the same namespace. It needs spec.auth.
+                  type: string
+                  minLength: 1
+                  maxLength: 52
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z0-9-]+$')
+                      message: use the name of an EtcdCluster in this namespace, in lower case and without the namespace
+                    - rule: self == oldSelf
+                      message: "clusterName can't be changed: create another EtcdUser for the other cluster"
+                method:
+                  description: |-
+                    How the application logs in. Clients of etcd's HTTP gateway, such as Patroni and APISIX, need
+                    Password. A change rotates the credentials.
+                  type: string
+                  default: Certificate
+                  enum: [Certificate, Password]
+                permissions:
+                  description: The keys that the user may use.
+                  type: array
+                  maxItems: 64
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [prefix]
+                  items:
+                    type: object
+                    required: [prefix, access]
+                    properties:
+                      prefix:
+                        description: All keys that begin with this text. End it with a slash, because /a includes /ab.
+                        type: string
+                        maxLength: 512
+                        x-kubernetes-validations:
+                          - rule: size(self) > 0
+                            message: "an empty prefix would allow all keys: use one such as /app/, or root: true"
+                          - rule: "!self.endsWith('*')"
+                            message: "a prefix has no wildcards, and includes all keys below it: use /app/ for /app/*"
+                      access:
+                        description: Read includes watches.
+                        type: string
+                        enum: [Read, ReadWrite]
+                root:
+                  description: Allows everything, including compaction, snapshots, and changes of members and users.
+                  type: boolean
+            status:
+              description: The last state that the operator observed.
+              type: object
+              properties:
+                observedGeneration: {type: integer, format: int64}
+                secretName: {type: string, description: The Secret with what the application needs to connect.}
+                username: {type: string, description: The etcd user in that Secret.}
+                rotated: {type: string, description: The last value of the annotation etcd-operator.dev/rotate that was carried out.}
+                warnings:
+                  description: Permissions that may allow more than you intend.
+                  type: array
+                  items:
+                    type: object
+                    required: [reason, message]
+                    properties:
+                      reason: {type: string}
+                      message: {type: string}
+                conditions:
+                  description: Ready, for kubectl wait.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    type: object
+                    required: [type, status, reason, message, lastTransitionTime]
+                    properties:
+                      type: {type: string}
+                      status: {type: string, enum: ["True", "False", "Unknown"]}
+                      reason: {type: string}
+                      message: {type: string}
+                      observedGeneration: {type: integer, format: int64}
+                      lastTransitionTime: {type: string, format: date-time}

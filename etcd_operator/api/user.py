@@ -1,0 +1,69 @@
+"""The typed view of an EtcdUser and of `spec.auth`. The CRDs validate them and set all defaults."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Any, Self
+
+
+class DefaultClient(StrEnum):
+    """What the certificate in the cluster's client Secret may do while authentication is enabled."""
+
+    ROOT = "Root"
+    NONE = "None"
+
+
+@dataclass(frozen=True, slots=True)
+class AuthSettings:
+    """`spec.auth` of an EtcdCluster."""
+
+    enabled: bool
+    default_client: DefaultClient = DefaultClient.ROOT
+
+    @classmethod
+    def parse(cls, spec: dict[str, Any]) -> Self:
+        """Parse `spec.auth` as the API server returns it."""
+        return cls(spec["enabled"], DefaultClient(spec["defaultClient"]))
+
+
+class Method(StrEnum):
+    """How an application logs in."""
+
+    CERTIFICATE = "Certificate"
+    PASSWORD = "Password"  # noqa: S105 - a word of the API
+
+
+@dataclass(frozen=True, slots=True)
+class Access:
+    """Access to all keys that begin with `prefix`."""
+
+    prefix: str
+    write: bool
+
+
+@dataclass(frozen=True, slots=True)
+class UserSpec:
+    """The spec of an EtcdUser. It has either `permissions` or `root`."""
+
+    cluster_name: str
+    method: Method = Method.CERTIFICATE
+    permissions: tuple[Access, ...] = ()
+    root: bool = False
+
+    @classmethod
+    def parse(cls, spec: dict[str, Any]) -> Self:
+        """Parse `spec` as the API server returns it."""
+        access = (Access(each["prefix"], each["access"] == "ReadWrite") for each in spec.get("permissions", ()))
+        return cls(spec["clusterName"], Method(spec["method"]), tuple(access), spec.get("root", False))
+
+
+class UserReason(StrEnum):
+    """The reasons of an EtcdUser's condition `Ready`. docs/reference/etcduser.md explains them."""
+
+    READY = "Ready"
+    PENDING = "Pending"
+    CLUSTER_NOT_FOUND = "ClusterNotFound"
+    NOT_CONFIGURED = "AuthNotConfigured"
+    DISABLED = "AuthDisabled"
+    NAME_CONFLICT = "NameConflict"

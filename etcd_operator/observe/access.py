@@ -1,0 +1,124 @@
+"""Reads a cluster's EtcdUsers, etcd's own users, and the NetworkPolicies. Clusters without them cost no request."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.cluster import ClientTLS
+from etcd_operator.api.user import UserSpec
+from etcd_operator.etcd.auth import ROOT, AuthStore
+from etcd_operator.etcd.errors import EtcdError
+from etcd_operator.kube.errors import NotFound, Refused, ServerFailed
+from etcd_operator.observation import Policy, Unknown, User
+from etcd_operator.observe import parse
+from etcd_operator.observe.etcd import DEADLINE
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import CLUSTER_UID, USER
+from etcd_operator.resources.users import ROLE_PREFIX, role_of, user_of
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from etcd_operator.etcd.client import Endpoint, EtcdClient
+    from etcd_operator.kube.port import Json, Kube
+    from etcd_operator.observation import Cluster, Observation
+
+FRESH = timedelta(seconds=30)
+"""How long etcd's users count as unchanged. Asking costs an entry in its log."""
+
+
+@dataclass(slots=True)
+class Access:
+    """Reads who may connect to one cluster, and caches etcd's users with the cluster ID and the time."""
+
+    operator_namespace: str = ""
+    _known: tuple[int, datetime | None, AuthStore] | None = None
+
+    async def read(self, kube: Kube, etcd: EtcdClient, observed: Observation) -> Observation:
+        """Return `observed` with users and policies. Raises Unreachable if the API server doesn't answer."""
+        cluster = observed.cluster
+        if cluster.spec.network_policy is not None or "networkPolicies" in cluster.status:
+            policies = await _policies(kube, cluster)
+            observed = replace(observed, policies=policies, operator_namespace=self.operator_namespace)
+        if _has_users(observed):
+            observed = replace(observed, users=await _users(kube, cluster), auth=await self._auth(etcd, observed))
+        return observed
+
+    def expire(self) -> None:
+        """Ask etcd again in the next reconcile, because its users are being changed."""
+        if self._known is not None:
+            self._known = self._known[0], None, self._known[2]
+
+    async def _auth(self, etcd: EtcdClient, observed: Observation) -> AuthStore | Unknown:
+        cluster_id, at = observed.cluster.record.cluster_id, observed.current_endpoint
+        if cluster_id is None or at is None:
+            self.expire()
+            return Unknown("no quorum responds")
+        known = None
+        if self._known is not None and self._known[0] == cluster_id:
+            _, checked, known = self._known
+            # Members that were without clients may have come back with other data.
+            if not any(pod.receives_traffic for pod in observed.pods.values()):
+                known = None
+            elif checked is not None and timedelta(0) <= observed.at - checked < FRESH:
+                return known
+        try:
+            found = await _read_store(etcd, at, known)
+        except EtcdError as error:
+            found = Unknown(str(error))
+        self._known = None if isinstance(found, Unknown) else (cluster_id, observed.at, found)
+        return found
+
+
+def parse_user(body: Json) -> User:
+    """Return an EtcdUser."""
+    return User(parse.meta(body), body["metadata"]["generation"], UserSpec.parse(body["spec"]))
+
+
+def _has_users(observed: Observation) -> bool:
+    """Return whether the operator manages users. It goes on without `spec.auth`, so that it can still revoke them."""
+    cluster = observed.cluster
+    has_some = "auth" in cluster.status or any(USER in each.meta.labels for each in observed.secrets.values())
+    return cluster.spec.tls.client is ClientTLS.MUTUAL and (cluster.spec.auth is not None or has_some)
+
+
+async def _users(kube: Kube, cluster: Cluster) -> tuple[User, ...] | Unknown:
+    try:
+        bodies = await kube.list(Kind.USER, cluster.namespace, fields=f"spec.clusterName={cluster.meta.name}")
+    except (Refused, NotFound, ServerFailed) as error:
+        return Unknown(error.message)
+    users = (user for user in map(parse_user, bodies) if not user.meta.deleting)
+    return tuple(sorted(users, key=lambda user: user.meta.name))
+
+
+async def _policies(kube: Kube, cluster: Cluster) -> dict[str, Policy] | Unknown:
+    try:
+        bodies = await kube.list(Kind.POLICY, cluster.namespace, labels=f"{CLUSTER_UID}={cluster.meta.uid}")
+    except (Refused, NotFound, ServerFailed) as error:
+        return Unknown(error.message)
+    policies = (Policy(parse.meta(body), body["spec"]) for body in bodies)
+    return {policy.meta.name: policy for policy in policies if policy.meta.owner == cluster.meta.uid}
+
+
+async def _read_store(etcd: EtcdClient, at: Endpoint, known: AuthStore | None) -> AuthStore | Unknown:
+    """Return etcd's users and roles, which are `known` if their revision is the same. Raises EtcdError."""
+    status = await etcd.auth_status(at, within=DEADLINE)
+    if known is not None and known.status == status:
+        return known
+    users, roles = await etcd.users_and_roles(at, within=DEADLINE)
+    own_roles = [role for role in roles if role.startswith(ROLE_PREFIX)]
+    own_users = [
+        name for name in users if name == ROOT or name.endswith("-client") or role_of(user_of(name) or "") in own_roles
+    ]
+    granted = await asyncio.gather(*(etcd.roles_of(at, name, within=DEADLINE) for name in own_users))
+    permissions = await asyncio.gather(*(etcd.permissions_of(at, role, within=DEADLINE) for role in own_roles))
+    if await etcd.auth_status(at, within=DEADLINE) != status:
+        return Unknown("they changed while they were read")
+    return AuthStore(
+        status,
+        dict.fromkeys(users) | dict(zip(own_users, granted, strict=True)),
+        dict.fromkeys(roles) | dict(zip(own_roles, permissions, strict=True)),
+    )

@@ -1,0 +1,67 @@
+"""What the Secrets of EtcdUsers must contain next (docs/adr/0019-users.md).
+
+A login is saved to the Secret before etcd gets it. In a rotation, applications get it only after that.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from etcd_operator.etcd.auth import ROOT, AuthStore
+from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.credentials import unusable_cas
+from etcd_operator.resources.ownership import ROTATE
+from etcd_operator.resources.users import Credentials, new_login, role_of, secret_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_operator.observation import Observation, User
+    from etcd_operator.plan.state import ClusterState
+
+OVERLAP = timedelta(hours=24)
+"""How long credentials keep working after their Secret has got new ones."""
+
+
+def saved_credentials(observed: Observation, user: User) -> Credentials | None:
+    """Return what the user's Secret says, which is nothing without one; None if the Secret isn't its own."""
+    secret = observed.secrets.get(secret_of(user.meta.name))
+    if secret is None:
+        return Credentials()
+    return Credentials.parse(user.meta.name, secret.data) if secret.meta.owner == user.meta.uid else None
+
+
+def wanted_roles(user: User) -> frozenset[str]:
+    """Return the roles that each etcd user of this EtcdUser has."""
+    return frozenset({role_of(user.meta.name), *([ROOT] if user.spec.root else [])})
+
+
+def next_credentials(state: ClusterState) -> Iterator[tuple[User, Credentials]]:
+    """Yield each EtcdUser with what its Secret must say now.
+
+    Nothing changes while the CA can't sign: the Secret would name another user than its certificate.
+    """
+    observed, ca = state.observed, state.identity.client_ca_secret
+    if observed.users is None or isinstance(observed.users, Unknown):
+        return
+    if ca not in observed.secrets or ca in unusable_cas(state):
+        return
+    for user in observed.users:
+        if (saved := saved_credentials(observed, user)) is not None:
+            yield user, _advanced(state, user, saved)
+
+
+def _advanced(state: ClusterState, user: User, saved: Credentials) -> Credentials:
+    now, store = state.observed.at, state.observed.auth
+    asked, new = user.meta.annotations.get(ROTATE, ""), new_login(user.meta.name, user.spec.method, state.entropy)
+    previous = {name: until for name, until in saved.previous.items() if now < until}
+    if saved.current is None:
+        return Credentials(new, None, previous, asked)
+    if saved.upcoming is None:
+        if saved.current.method is not user.spec.method or asked not in {"", saved.rotated}:
+            return Credentials(saved.current, new, previous, asked or saved.rotated)
+    elif isinstance(store, AuthStore) and store.users.get(saved.upcoming.username) == wanted_roles(user):
+        return Credentials(saved.upcoming, None, previous | {saved.current.username: now + OVERLAP}, saved.rotated)
+    return replace(saved, previous=previous)

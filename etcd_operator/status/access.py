@@ -1,0 +1,117 @@
+"""Builds `status.auth` and `status.networkPolicies`, and the warnings about permissions."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import WarningReason
+from etcd_operator.api.user import DefaultClient, UserReason
+from etcd_operator.etcd.auth import ROOT, AuthStore
+from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, NEWEST, running_version
+from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.auth import changes_for, client_user, is_foreign, is_marked, is_settled, unnamed_users
+from etcd_operator.plan.facts.logins import saved_credentials
+from etcd_operator.resources.names import Identity
+from etcd_operator.resources.ownership import ROTATE
+from etcd_operator.resources.policies import policy_names
+from etcd_operator.resources.secret import CA_BUNDLE
+from etcd_operator.resources.users import CLIENT_ROLE, role_of, secret_of, user_of
+
+if TYPE_CHECKING:
+    from etcd_operator.api.cluster import Json
+    from etcd_operator.observation import Observation, User
+
+OTHERS_LISTED, LONGEST_NAME = 20, 100
+"""Whoever may create users in etcd must not be able to fill the status."""
+
+
+def policies_status(observed: Observation) -> list[str] | None:
+    """Return the policies that exist or are about to. While there are any, the operator reads them."""
+    cluster = observed.cluster
+    if cluster.spec.network_policy is not None:
+        return list(policy_names(Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)))
+    if isinstance(observed.policies, Unknown):
+        return list(cluster.status["networkPolicies"])
+    return sorted(observed.policies) or None
+
+
+def auth_status(observed: Observation) -> Json | None:
+    """Return `status.auth`; None if the operator manages no users. After a failed read, it is what was known."""
+    store, users, cluster = observed.auth, observed.users, observed.cluster
+    if users is None:
+        return None
+    saved: Json = cluster.status.get("auth", {}) if cluster.record.accepts_clients else {}
+    if not isinstance(store, AuthStore) or isinstance(users, Unknown):
+        return {"synced": False} | {key: value for key, value in saved.items() if key != "removing"}
+    unnamed, settled = unnamed_users(observed, store, users), is_settled(observed)
+    if cluster.spec.auth is None and not users and settled:
+        return None
+    own = {ROOT, *(name for name in store.users if is_marked(store, name) or CLIENT_ROLE in (store.users[name] or ()))}
+    status = {
+        "enabled": store.status.enabled,
+        "synced": settled or saved.get("synced", False),
+        "users": [_user(observed, store, user, waits=user.meta.name in map(user_of, unnamed)) for user in users],
+        "removing": list(unnamed),
+        "otherUsers": [name[:LONGEST_NAME] for name in sorted(store.users.keys() - own)[:OTHERS_LISTED]],
+    }
+    return {key: value for key, value in status.items() if value != []}
+
+
+def _user(observed: Observation, store: AuthStore, user: User, *, waits: bool) -> Json:
+    """Return how far an EtcdUser is. Its own controller turns that into its status."""
+    name, saved = user.meta.name, saved_credentials(observed, user)
+    entry: Json = {"name": name, "uid": user.meta.uid, "generation": user.generation}
+    if saved is None or any(
+        is_foreign(store, each, role_of(name)) for each in saved.usernames if role_of(name) in store.roles
+    ):
+        return entry | {"reason": UserReason.NAME_CONFLICT.value}
+    if saved.current is None:
+        return entry | {"reason": UserReason.PENDING.value}
+    rotates = saved.upcoming is not None or saved.current.method is not user.spec.method
+    rotates |= user.meta.annotations.get(ROTATE, "") not in {"", saved.rotated}
+    pending = waits or rotates or changes_for(observed, store, user) or not _has_current_ca(observed, name)
+    entry |= {"username": saved.current.username, "reason": (UserReason.PENDING if pending else UserReason.READY).value}
+    return entry | ({"rotated": saved.rotated[:LONGEST_NAME]} if saved.rotated and not rotates else {})
+
+
+def _has_current_ca(observed: Observation, user: str) -> bool:
+    """Return whether the user's Secret trusts what the client Secret does. It may be from an earlier cluster."""
+    client = observed.secrets.get(client_user(observed))
+    return client is not None and client.data.get(CA_BUNDLE) == observed.secrets[secret_of(user)].data.get(CA_BUNDLE)
+
+
+def auth_warnings(observed: Observation) -> dict[WarningReason, str | None]:
+    """Return the warnings about permissions that aren't what the spec says."""
+    return {
+        WarningReason.CLIENT_USER_UNMANAGED: _unmanaged_client(observed),
+        WarningReason.PERMISSIONS_BYPASSABLE: _bypassable(observed),
+    }
+
+
+def _unmanaged_client(observed: Observation) -> str | None:
+    settings, store, client = observed.cluster.spec.auth, observed.auth, client_user(observed)
+    if settings is None or not settings.enabled or not isinstance(store, AuthStore):
+        return None
+    is_as_asked = settings.default_client is DefaultClient.ROOT and ROOT in (store.users.get(client) or ())
+    if is_as_asked or not is_foreign(store, client, CLIENT_ROLE):
+        return None
+    return (
+        f"auth.defaultClient is {settings.default_client}, but the operator didn't create etcd's user {client}, so it "
+        f"keeps its roles. To apply the field: etcdctl user delete {client}"
+    )
+
+
+def _bypassable(observed: Observation) -> str | None:
+    settings = observed.cluster.spec.auth
+    is_enabled = isinstance(observed.auth, AuthStore) and observed.auth.status.enabled
+    if not (is_enabled or (settings is not None and settings.enabled)):
+        return None
+    statuses = (view.status for view in observed.etcd.views.values())
+    running = (running_version(each.version) for each in statuses if not isinstance(each, Unknown))
+    oldest = min((each for each in running if each < ENFORCES_PERMISSIONS.get(each.minor, each)), default=None)
+    if oldest is None:
+        return None
+    return (
+        f"with etcd {oldest}, clients can get around their permissions, fixed in {ENFORCES_PERMISSIONS[oldest.minor]}: "
+        f"set version to {NEWEST[oldest.minor]}"
+    )

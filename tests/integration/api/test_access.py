@@ -1,0 +1,111 @@
+"""Which EtcdUsers and settings for access the API server accepts, and how it explains why it rejects others."""
+
+import re
+from pathlib import Path
+from uuid import uuid4
+
+import pytest
+import yaml
+
+from etcd_operator.api.cluster import ClusterSpec
+from etcd_operator.api.user import Access, AuthSettings, Method, UserSpec
+from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS
+from etcd_operator.resources.names import Identity
+from etcd_operator.resources.policies import network_policies
+from tests.integration.api.objects import API_VERSION, cluster, merged
+from tests.integration.apiserver import RefusedError
+
+ROOT = Path(__file__).parents[3]
+USERS = f"/apis/{API_VERSION}/namespaces/default/etcdusers"
+EXAMPLE = yaml.safe_load((ROOT / "docs/reference/etcduser.md").read_text().split("```yaml")[1].split("```")[0])
+
+
+@pytest.fixture(scope="module")
+def server(apiserver):
+    apiserver.install(ROOT / "crds" / "etcduser.yaml")
+    return apiserver
+
+
+def create(server, name=None, **changes):
+    body = merged(EXAMPLE, {"metadata": {"name": name or uuid4().hex}, "spec": changes})
+    return server.request("POST", f"{USERS}?fieldValidation=Strict", body)
+
+
+def on(prefix, access="Read"):
+    return {"prefix": prefix, "access": access}
+
+
+def test_a_user_gets_its_defaults_and_can_be_selected_by_its_cluster(server):
+    name = uuid4().hex
+    spec = UserSpec.parse(create(server, clusterName=name, method=None)["spec"])
+    assert spec == UserSpec(name, Method.CERTIFICATE, (Access("/apisix/", write=True),))
+    assert len(server.request("GET", f"{USERS}?fieldSelector=spec.clusterName={name}")["items"]) == 1
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({"name": "a" * 53}, "at most 52 characters"),
+        ({"clusterName": "bank/orders"}, "without the namespace"),
+        ({"permissions": None}, "set either permissions"),
+        ({"permissions": [], "root": False}, "set either permissions"),
+        ({"root": True}, "set either permissions"),
+        ({"permissions": [on("")]}, "an empty prefix would allow all keys"),
+        ({"permissions": [on("/app/*")]}, "use /app/ for /app/*"),
+        ({"permissions": [on("/a/"), on("/a/", "ReadWrite")]}, "Duplicate value"),
+        ({"permissions": [on("/a/", "Write")]}, '"Read", "ReadWrite"'),
+        ({"permissions": [{"prefix": "/a/"}]}, "access: Required value"),
+    ],
+)
+def test_a_wrong_user_is_rejected_with_what_to_write(server, changes, message):
+    with pytest.raises(RefusedError, match=re.escape(message)):
+        create(server, **changes)
+
+
+def test_a_user_cannot_move_to_another_cluster(server):
+    where, patch = f"{USERS}/{create(server)['metadata']['name']}", {"spec": {"clusterName": "other"}}
+    with pytest.raises(RefusedError, match="create another EtcdUser"):
+        server.request("PATCH", where, patch, content_type="application/merge-patch+json")
+
+
+@pytest.mark.parametrize(
+    ("spec", "message"),
+    [
+        ({"auth": {}}, "spec.auth.enabled: Required value"),
+        ({"auth": {"enabled": True}, "tls": {"client": "Server"}}, "auth needs tls.client: Mutual"),
+        ({"service": {"type": "NodePort"}, "tls": {"client": "Server"}}, "everyone who reaches the address"),
+        ({"service": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}}, "set type: LoadBalancer"),
+        ({"service": {"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.1"]}}, "192.0.2.7/32"),
+        ({"service": {"annotations": {"etcd-operator.dev/a": "b"}}}, "use another key"),
+        ({"networkPolicy": {"clients": [{}]}}, '"podSelector: {}"'),
+        ({"networkPolicy": {"metrics": [{"podSelector": {}, "ipBlock": {"cidr": "::/0"}}]}}, "or only ipBlock"),
+    ],
+)
+def test_wrong_access_is_rejected_with_what_to_write(clusters, spec, message):
+    with pytest.raises(RefusedError, match=re.escape(message)):
+        clusters.create(cluster(spec))
+
+
+@pytest.mark.parametrize("first", ENFORCES_PERMISSIONS.values(), ids=str)
+def test_authentication_needs_a_release_that_enforces_permissions(clusters, first):
+    created = clusters.create(cluster({"version": str(first), "auth": {"enabled": True}}))
+    assert ClusterSpec.parse(created["spec"]).auth == AuthSettings(enabled=True)
+    earlier = {"version": f"3.{first.minor}.{first.patch - 1}", "auth": {"enabled": True}}
+    clusters.create(cluster(earlier | {"allowUnsafeVersion": True}))
+    with pytest.raises(RefusedError, match="can get around their permissions"):
+        clusters.create(cluster(earlier))
+
+
+def test_the_api_server_stores_the_policies_unchanged(clusters):
+    """Otherwise the operator would patch them indefinitely."""
+    exists = {"key": "team", "operator": "Exists", "values": []}
+    peers = [
+        {"podSelector": {"matchLabels": {}, "matchExpressions": []}},
+        {"namespaceSelector": {"matchExpressions": [exists]}, "podSelector": {}},
+        {"ipBlock": {"cidr": "192.0.2.0/24", "except": []}},
+    ]
+    created = clusters.create(cluster({"networkPolicy": {"clients": peers}}))
+    identity = Identity(created["metadata"]["name"], "default", created["metadata"]["uid"])
+    for body in network_policies(identity, ClusterSpec.parse(created["spec"]).network_policy, "operator").values():
+        stored = clusters.server.request("POST", "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies", body)
+        assert stored["spec"] == body["spec"]
