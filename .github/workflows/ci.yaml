@@ -1,4 +1,4 @@
-# Runs `make test`. For a tag such as v1.2.3, it then publishes the image, the chart and install.yaml.
+# Runs `make test`. For a tag such as v1.2.3, it then publishes the image, the chart, install.yaml and the wheels.
 name: CI
 
 on:
@@ -68,6 +68,8 @@ jobs:
           helm=$(.venv/bin/python -c 'from e2e.cluster import binaries; print(binaries.ensure("helm"))')
           echo "HELM=$helm" >> "$GITHUB_ENV"
           "$helm" package deploy/chart deploy/monitoring --destination dist
+      - name: Build the wheels
+        run: .venv/bin/pip wheel --no-deps --no-build-isolation --wheel-dir dist . ./backup ./plugin
       - uses: docker/setup-qemu-action@v3.6.0
         with:
           platforms: arm64
@@ -85,7 +87,7 @@ jobs:
         run: |
           "$HELM" push "dist/etcd-operator-${GITHUB_REF_NAME#v}.tgz" "$CHARTS"
           "$HELM" push "dist/etcd-monitoring-${GITHUB_REF_NAME#v}.tgz" "$CHARTS"
-      - name: Publish install.yaml
+      - name: Publish install.yaml and the wheels
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes deploy/install.yaml dist/*.tgz
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes deploy/install.yaml dist/*.tgz dist/*.whl

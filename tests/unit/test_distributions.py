@@ -1,0 +1,40 @@
+"""The two small distributions declare what their code imports, with the same bounds as the whole project."""
+
+import sys
+import tomllib
+from importlib.metadata import packages_distributions
+from pathlib import Path
+
+import grimp
+import pytest
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+
+ROOT = Path(__file__).parents[2]
+PACKAGES = {"backup": "etcd_backup", "plugin": "kubectl_etcd"}
+OWN = {"etcd_operator", *PACKAGES.values()}
+NEWER_PYTHONS = {"compression"}
+"""Modules that only later versions of Python have in their standard library."""
+
+
+def dependencies(folder):
+    return tomllib.loads((ROOT / folder / "pyproject.toml").read_text())["project"]["dependencies"]
+
+
+@pytest.mark.parametrize("folder", PACKAGES)
+def test_the_whole_project_has_the_same_dependencies_and_more(folder):
+    assert set(dependencies(folder)) < set(dependencies("."))
+
+
+@pytest.mark.parametrize(("folder", "package"), PACKAGES.items())
+def test_each_imported_library_is_a_dependency(folder, package):
+    graph = grimp.build_graph(
+        "etcd_operator", package, include_external_packages=True, exclude_type_checking_imports=True, cache_dir=None
+    )
+    imported = {module.partition(".")[0] for module in graph.find_upstream_modules(package, as_package=True)}
+    libraries = imported - OWN - sys.stdlib_module_names - NEWER_PYTHONS
+    declared = {Requirement(each).name for each in dependencies(folder)}
+    if "boto3" in declared:
+        declared.add("botocore")  # each release of boto3 selects its own
+    providers = packages_distributions()
+    assert {name for name in libraries if declared.isdisjoint(map(canonicalize_name, providers.get(name, ())))} == set()
