@@ -76,6 +76,7 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
     if source_flag is None:
         restore.show_options(kube, health, output)
         return
+    restore.check_none_runs(kube, health.cluster)
     if source_flag == "backup":
         wanted = flags["from_backup"] or restore_sources.LATEST
         source = restore_sources.from_backup(kube, health, wanted, before=flags["before"], store=flags["store"])

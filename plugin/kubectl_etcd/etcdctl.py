@@ -1,7 +1,7 @@
 """Runs etcdctl against a member, with the right certificates.
 
-It usually runs in the member's Pod, with that member's certificate. With authentication, etcd doesn't know that
-certificate's name. Then the user's own etcdctl runs through a port-forward, with the operator's certificate.
+It usually runs in the member's Pod, with that member's certificate. etcd rejects that if authentication is enabled,
+or if the certificate is the user's. Then the user's own etcdctl runs through a port-forward, as the operator.
 """
 
 from __future__ import annotations
@@ -57,11 +57,14 @@ def command(kube: Kube, health: Health, member: str, *, local: bool, stdin: bool
     spec, namespace = health.cluster["spec"], clusters.namespace_of(health.cluster)
     mode = spec.get("tls", {}).get("client", "Mutual")
     scheme = "http" if mode in {"Disabled", "Off"} else "https"
-    if local or spec.get("auth", {}).get("enabled"):
+    users_server = spec.get("tls", {}).get("serverSecretName") or "server" in health.status.get("certificates", {})
+    if local or users_server or spec.get("auth", {}).get("enabled"):
         program = shutil.which("etcdctl")
         if program is None:
-            raise PluginError("etcdctl is not in PATH. With --local or spec.auth, it runs on this machine: install it")
+            raise PluginError("etcdctl is not in PATH. For this cluster it must run on your machine: install it")
         files = _operators_files(kube, health) if scheme == "https" else []
+        # The user's certificate doesn't name 127.0.0.1. Kubernetes has already proved which Pod is at the other end.
+        files += ["--insecure-skip-tls-verify"] if users_server else []
         return [program, f"--endpoints={scheme}://127.0.0.1:{_forward(kube, namespace, member)}", *files]
     files = [f"--cacert={_IN_POD}/client-ca.crt"] if scheme == "https" else []
     files += [f"--cert={_IN_POD}/server.crt", f"--key={_IN_POD}/server.key"] if mode == "Mutual" else []

@@ -42,6 +42,8 @@ def show_options(kube: Kube, health: Health, output: str | None) -> None:
         document({"phase": health.phase, "options": options, "recovery": plan or None}, output)
         return
     say(Styled(health.name, BOLD), f" is {health.phase}, with {health.healthy} of {len(health.voters)} voters healthy.")
+    if run := health.status.get("inPlace"):
+        say(f"  EtcdRestore {run['name']} is {run['phase']}. Another one can begin when it has ended or is deleted.")
     # The operator's numbered ways out name fields of the status. Those without such a field are no restores.
     for line in plan.splitlines():
         if "(status.recovery." not in line and "No EtcdBackup" not in line:
@@ -73,11 +75,17 @@ def _option(kube: Kube, health: Health, flag: str, way: Callable[[], Source]) ->
     }
 
 
-def manifest(kube: Kube, health: Health, source: Source, *, settings: Json, of_backup: Json) -> Json:
-    """Return the EtcdRestore, under a name that is free. `settings` and `of_backup` are optional fields.
+def check_none_runs(kube: Kube, cluster: Json) -> None:
+    """Raise PluginError if an EtcdRestore of the cluster hasn't ended."""
+    for other in clusters.naming(kube, "etcdrestores", cluster):
+        if other.get("status", {}).get("phase") not in FINAL_PHASES:
+            name = name_of(other)
+            watch, cancel = (clusters.typed(kube, cluster, verb, "etcdrestore", name) for verb in ("get", "delete"))
+            raise PluginError(f"EtcdRestore {name} has not ended.\nTo follow it: {watch} -w\nTo cancel it: {cancel}")
 
-    Raises PluginError if another one hasn't ended.
-    """
+
+def manifest(kube: Kube, health: Health, source: Source, *, settings: Json, of_backup: Json) -> Json:
+    """Return the EtcdRestore, under a name that is free. `settings` and `of_backup` are optional fields."""
     cluster = health.cluster
     cluster_id = health.status.get("clusterID") or source.spec.get("volumes", {}).get("clusterID")
     if not cluster_id:
@@ -85,14 +93,6 @@ def manifest(kube: Kube, health: Health, source: Source, *, settings: Json, of_b
             f"{health.name} has not started yet: a new cluster starts from a backup with spec.bootstrap.restore"
         )
     existing = kube.list("etcdrestores", namespace_of(cluster))
-    for other in existing:
-        if other["spec"]["clusterName"] == health.name and other.get("status", {}).get("phase") not in FINAL_PHASES:
-            watch, cancel = (
-                clusters.typed(kube, cluster, verb, "etcdrestore", name_of(other)) for verb in ("get", "delete")
-            )
-            raise PluginError(
-                f"EtcdRestore {name_of(other)} has not ended.\nTo follow it: {watch} --watch\nTo cancel it: {cancel}"
-            )
     spec = {"clusterName": health.name, "clusterID": cluster_id, **source.spec, **settings}
     if "backup" in spec:
         spec["backup"] = _with_key(kube, cluster, spec["backup"] | of_backup)

@@ -28,14 +28,8 @@ def show(kube: Kube, name: str, output: str | None, *, prefix: str, depth: int, 
     health.warn()
     member = etcdctl.choose_member(health, None)
     line = etcdctl.command(kube, health, member, local=local)
-
-    def page(start: str, limit: int) -> list[Json]:
-        flags = ("--from-key", f"--limit={limit}", "--consistency=s", "--write-out=json", "--command-timeout=60s")
-        return list(json.loads(etcdctl.output([*line, "get", *flags, "--", start])).get("kvs", ()))
-
-    groups = by_prefix(
-        scan(page, prefix.encode(errors="surrogateescape")), len(prefix.encode(errors="surrogateescape")), depth
-    )
+    first = prefix.encode(errors="surrogateescape")
+    groups = by_prefix(scan(pages(line), first), len(first), depth)
     live, keys = (sum(each[field] for each in groups) for field in ("bytes", "keys"))
     said = next(each.answer for each in health.members if each.name == member)
     if output:
@@ -62,6 +56,16 @@ def show(kube: Kube, name: str, output: str | None, *, prefix: str, depth: int, 
                 "To give free space back: ",
                 Styled(clusters.typed(kube, health.cluster, "etcd", "defragment", name), BOLD),
             )
+
+
+def pages(line: list[str]) -> Callable[[str, int], list[Json]]:
+    """Return a function that reads keys with this command line of etcdctl. It needs no quorum."""
+
+    def page(start: str, limit: int) -> list[Json]:
+        flags = ("--from-key", f"--limit={limit}", "--consistency=s", "--write-out=json", "--command-timeout=60s")
+        return list(json.loads(etcdctl.output([*line, "get", *flags, "--", start])).get("kvs", ()))
+
+    return page
 
 
 def scan(page: Callable[[str, int], list[Json]], prefix: bytes) -> Iterator[tuple[bytes, int, int]]:

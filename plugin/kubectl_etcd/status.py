@@ -140,6 +140,8 @@ def _phase(health: Health) -> Styled:
 def _quorum(health: Health) -> Part:
     if not health.voters:
         return "no members yet"
+    if health.phase == "Hibernated":
+        return "none: spec.replicas is 0"
     numbers = f"{health.healthy} of {count(len(health.voters), 'voter')} healthy"
     if health.has_quorum is None:
         return Styled("unknown", WARN)

@@ -48,7 +48,11 @@ def of_nodes(
         if not here:
             continue
         health = healths.ask(kube, cluster, operator, pods)
-        if not any(member.name in here for member in health.voters):
+        if health.unasked:
+            warn(f"the state of {health.name}'s members is from the operator's status: {health.unasked}")
+        if health.has_quorum is None:
+            predictions.append(_unknown(health))
+        elif not any(member.name in here for member in health.voters):
             steps = [f"Only members that don't vote are there: {', '.join(here)}."]
             predictions.append(Prediction(cluster, Outcome.UNCHANGED, steps, {"members": here}))
         elif drain:
@@ -106,8 +110,12 @@ def _of_spec(kube: Kube, health: Health, new: Json) -> Prediction:
     from kubectl_etcd import observed, what_if_spec
 
     if health.has_quorum is None:
-        return Prediction(health.cluster, Outcome.UNKNOWN, ["Nothing current says whether a quorum serves."], {})
+        return _unknown(health)
     return what_if_spec.predict(observed.read(kube, health), health.cluster, new)
+
+
+def _unknown(health: Health) -> Prediction:
+    return Prediction(health.cluster, Outcome.UNKNOWN, ["Nothing current says whether a quorum serves."], {})
 
 
 def show(predictions: list[Prediction], output: str | None) -> int:

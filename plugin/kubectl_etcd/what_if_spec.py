@@ -39,6 +39,8 @@ _OF_THE_SPEC = frozenset(
 )
 """The blockers that a change of the spec can cause or meet, and that can be judged without Secrets."""
 
+_NEED_SECRETS = ("spec.tls.clientCASecretName", "spec.tls.serverSecretName")
+
 
 def predict(observed: Observation, old: Json, new: Json) -> Prediction:
     """Predict what the operator does if the EtcdCluster `old` becomes `new`."""
@@ -48,6 +50,11 @@ def predict(observed: Observation, old: Json, new: Json) -> Prediction:
         return Prediction(old, Outcome.UNCHANGED, ["The spec stays as it is."], details)
     state = state_with(observed, {**new, "status": old.get("status", {})})
     outcome, steps = _as_a_whole(state, details) or _consequences(state, details)
+    if outcome is Outcome.APPLIES and any(line.startswith(_NEED_SECRETS) for line in changes):
+        words = "Another CA or server certificate may start a rotation. That depends on Secrets, which aren't read."
+        return Prediction(old, Outcome.UNKNOWN, [*changes, *steps, words], details)
+    if not steps:
+        steps = ["No member restarts, joins or leaves."]
     return Prediction(old, outcome, [*changes, *steps], details)
 
 
@@ -100,7 +107,7 @@ def _consequences(state: ClusterState, details: Json) -> tuple[Outcome, list[str
         ]
     if details["restarts"] and spec.replicas == 1:
         return Outcome.INTERRUPTS, [*steps, "Clients can't connect while the only member restarts."]
-    return Outcome.APPLIES, steps or ["No member restarts, joins or leaves."]
+    return Outcome.APPLIES, steps
 
 
 def _version(state: ClusterState, membership: Membership) -> Iterator[str]:

@@ -68,6 +68,10 @@ def test_the_operators_own_rules_block_a_change(answers, changes, reason):
     assert (found.outcome, found.details["blocked"][0]["reason"], found.details["restarts"]) == ("Blocked", reason, [])
 
 
+def test_a_change_of_the_ca_is_not_called_harmless():
+    assert _predict(tls={"clientCASecretName": "team-ca"}).outcome == "Unknown"
+
+
 def test_larger_volumes_replace_all_members_if_that_is_allowed():
     found = _predict(storage={"size": "2Gi", "resize": "Replace"})
     assert (found.outcome, sorted(found.details["replaces"])) == ("Applies", sorted(NODE_OF))
