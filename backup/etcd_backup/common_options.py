@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import math
 import time
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -65,6 +66,7 @@ def with_etcd(function: Callable[..., None]) -> Any:
         access = options.access(
             endpoints, ca=ca, certificate=certificate, key=key, user=user, password_file=password_file
         )
+        access = replace(access, server_name=values.pop("server_name"))
         try:
             function(console, access=access, **values)
         except EtcdError:
@@ -81,6 +83,7 @@ def with_etcd(function: Callable[..., None]) -> Any:
             help="Members of one cluster, separated by commas. One that can't give a snapshot is skipped.",
         ),
         click.option("--cacert", type=FILE, envvar="ETCDCTL_CACERT", help="File with etcd's CA."),
+        click.option("--server-name", help="Name in the members' certificates. Default: that of each endpoint."),
         click.option("--cert", type=FILE, envvar="ETCDCTL_CERT", help="File with the client certificate."),
         click.option("--key", type=FILE, envvar="ETCDCTL_KEY", help="File with its key."),
         click.option("--user", help="User of etcd, if there is no certificate with CN=root."),
