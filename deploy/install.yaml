@@ -417,7 +417,17 @@ spec:
                     (oldSelf.tls.client == 'Off' ? 'Disabled' : oldSelf.tls.client) &&
                     (self.tls.peer == 'Mutual') == (oldSelf.tls.peer == 'Mutual')
                   fieldPath: .tls
-                  message: "spec.tls can't be changed: use the previous values"
+                  message: "spec.tls can't be changed: use the previous values of client and peer"
+                - rule: >-
+                    self.tls.client in ['Mutual', 'Server'] ||
+                    !(has(self.tls.clientCASecretName) || has(self.tls.serverSecretName) || has(self.tls.extraNames))
+                  fieldPath: .tls
+                  message: >-
+                    without client TLS there are no server certificates: remove clientCASecretName, serverSecretName and
+                    extraNames
+                - rule: "!has(self.tls.serverSecretName) || !has(self.tls.extraNames)"
+                  fieldPath: .tls.extraNames
+                  message: members serve the certificate of serverSecretName, so add the names there, and remove extraNames
                 - rule: "!has(self.auth) || self.tls.client == 'Mutual'"
                   fieldPath: .auth
                   message: >-
@@ -1168,6 +1178,35 @@ spec:
                       type: string
                       default: Mutual
                       enum: [Mutual, Disabled, "Off"]
+                    clientCASecretName:
+                      description: |-
+                        A Secret of type kubernetes.io/tls with a CA for this cluster alone, which signs server and client
+                        certificates. The default is a generated CA. Another key starts a rotation.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
+                    serverSecretName:
+                      description: |-
+                        A Secret of type kubernetes.io/tls with the certificate that all members serve to clients. It must
+                        name NAME.NAMESPACE.svc, and ca.crt must have its root. Another root starts a rotation.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
+                    extraNames:
+                      description: Additional DNS names and IP addresses in the server certificates. No member restarts.
+                      type: array
+                      maxItems: 32
+                      x-kubernetes-list-type: set
+                      items:
+                        type: string
+                        maxLength: 253
+                        x-kubernetes-validations:
+                          - rule: >-
+                              isIP(self) || (!self.matches('^[0-9.]+$') &&
+                              self.matches('^([*][.])?[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))
+                            message: >-
+                              write an IP address or a DNS name in lower case, such as etcd.example.com, without a scheme
+                              or a port
                 auth:
                   description: |-
                     etcd's authentication, and with it the EtcdUsers of this cluster. Removing this field doesn't disable
@@ -1584,6 +1623,50 @@ spec:
                       properties:
                         count: {type: integer, format: int64}
                         deletedBy: {type: string, format: date-time, description: The scheduled backup that deletes the last of them.}
+                certificates:
+                  description: The CAs of the cluster, and their rotation.
+                  type: object
+                  properties:
+                    clientCA:
+                      description: The CA of server and client certificates.
+                      type: object
+                      properties:
+                        expiresAt: {type: string, format: date-time, description: When it or its chain expires.}
+                        generation: {type: integer, description: How often its Secret has changed. A lower one is an old copy.}
+                        request: {type: string, description: The last value of the annotation rotate-ca that has rotated it.}
+                        stage: {type: string, description: The stage of its rotation.}
+                        source: {type: string, description: The Secret from which it was copied.}
+                    peerCA:
+                      description: The CA of peer certificates.
+                      type: object
+                      properties:
+                        expiresAt: {type: string, format: date-time, description: When it or its chain expires.}
+                        generation: {type: integer, description: How often its Secret has changed. A lower one is an old copy.}
+                        request: {type: string, description: The last value of the annotation rotate-ca that has rotated it.}
+                        stage: {type: string, description: The stage of its rotation.}
+                    server:
+                      description: The certificate of tls.serverSecretName, while members serve it.
+                      type: object
+                      properties:
+                        expiresAt: {type: string, format: date-time, description: When it or its chain expires.}
+                        source: {type: string, description: The Secret from which it was copied.}
+                    serverName:
+                      description: The name to verify at every member, once the cluster has had tls.serverSecretName.
+                      type: string
+                    rotation:
+                      description: The rotation that is under way. The annotation etcd-operator.dev/rotate-ca starts one.
+                      type: object
+                      properties:
+                        id: {type: string, description: The value of the annotation etcd-operator.dev/retire-ca that confirms it.}
+                        stage:
+                          description: TrustingBoth, ReissuingClients, WaitingForApplications, SwitchingServers or RetiringOld.
+                          type: string
+                        since: {type: string, format: date-time, description: When the stage began.}
+                        needsConfirmation:
+                          description: Whether it waits until a user confirms that applications have reloaded their Secret.
+                          type: boolean
+                        confirmBy: {type: string, format: date-time, description: When it goes on without confirmation.}
+                        message: {type: string, description: What happens in this stage.}
                 lastKnownRevision:
                   description: The highest revision that the operator has seen. Only present while there is no quorum.
                   type: object

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from typing import Annotated
 
 import typer
 
+from etcd_operator.api.certificates import DEFAULT_CLUSTER_DOMAIN, is_dns_name
 from etcd_operator.operator import Settings
 from etcd_operator.operator import run as run_operator
 from etcd_operator.resources.pod import OperatorImage
@@ -22,6 +24,12 @@ def main() -> None:
     """Runs etcd clusters on Kubernetes."""
 
 
+def _domain(value: str) -> str:
+    if not is_dns_name(value):
+        raise typer.BadParameter("write a domain in lower case, without a final dot, such as cluster.local")
+    return value
+
+
 @app.command()
 def run(  # noqa: PLR0913 - one argument for each flag
     *,
@@ -34,6 +42,9 @@ def run(  # noqa: PLR0913 - one argument for each flag
     operator_namespace: Annotated[
         str | None, typer.Option(envvar="POD_NAMESPACE", help="Where the operator runs, for NetworkPolicies.")
     ] = None,
+    cluster_domain: Annotated[
+        str, typer.Option(callback=_domain, help="The DNS domain of Kubernetes, for server certificates.")
+    ] = DEFAULT_CLUSTER_DOMAIN,
     http_port: Annotated[int, typer.Option(help="Port of /livez, /readyz and /metrics.")] = 8080,
     start_check_pull_policy: Annotated[str, typer.Option(help="imagePullPolicy of the start check.")] = "IfNotPresent",
     start_check_pull_secret: Annotated[
@@ -46,7 +57,7 @@ def run(  # noqa: PLR0913 - one argument for each flag
     logs.configure(level=log_level, form=log_format)
     start_check = OperatorImage(start_check_image, start_check_pull_policy, tuple(start_check_pull_secret or ()))
     settings = Settings(tuple(namespace or ()), lease_namespace, lease_name, http_port, start_check, operator_namespace)
-    asyncio.run(run_operator(settings))
+    asyncio.run(run_operator(replace(settings, cluster_domain=cluster_domain)))
 
 
 if __name__ == "__main__":

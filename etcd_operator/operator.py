@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 import structlog
 
+from etcd_operator.api.certificates import DEFAULT_CLUSTER_DOMAIN
 from etcd_operator.controllers.backup.reconciler import BackupReconciler
 from etcd_operator.controllers.cluster import ClusterReconciler
 from etcd_operator.controllers.restore.reconciler import RestoreReconciler
@@ -59,6 +60,7 @@ class Settings:
     http_port: int
     start_check: OperatorImage
     operator_namespace: str | None = None
+    cluster_domain: str = DEFAULT_CLUSTER_DOMAIN
 
 
 async def run(settings: Settings) -> None:
@@ -163,6 +165,7 @@ def _workers(
             name=name,
             remaining=lease.remaining,
             memory=LastKnownState(ever),
+            cluster_domain=settings.cluster_domain,
             access=Access(settings.operator_namespace or settings.lease_namespace),
         )
 

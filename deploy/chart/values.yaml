@@ -25,6 +25,9 @@ watch:
   # ClusterRole.
   namespaces: []
 
+# The DNS domain of Kubernetes. Server certificates have the names of Services in it, and in cluster.local.
+clusterDomain: cluster.local
+
 leaderElection:
   # The name of the Lease for leader election, in the release's namespace.
   leaseName: etcd-operator

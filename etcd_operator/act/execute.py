@@ -12,19 +12,22 @@ from etcd_operator.act.dry_runs import DryRuns
 from etcd_operator.api import API_VERSION
 from etcd_operator.kube.errors import Refused
 from etcd_operator.kube.port import Precondition
-from etcd_operator.plan.model import Create, CreateCA, Delete, KeepCA, Patch, WriteSecret
+from etcd_operator.plan.model import ChangeCA, Create, CreateCA, Delete, KeepCA, Patch, WriteSecret
+from etcd_operator.resources.ca_change import changed_ca, first_ca
+from etcd_operator.resources.ca_secret import ALL_KEYS, bundle_for, ca_data, read_ca
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import Identity
-from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY, secret
+from etcd_operator.resources.secret import secret
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Mapping
 
     from etcd_operator.act.membership import MembershipExecutor
     from etcd_operator.api.cluster import Json
     from etcd_operator.kube.port import Kube
     from etcd_operator.observation import Meta, Observation
-    from etcd_operator.plan.model import EtcdStep, Step
+    from etcd_operator.observation.certificates import Authority
+    from etcd_operator.plan.model import Certificate, EtcdStep, Step
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +39,9 @@ class Executor:
     observed: Observation
     dry_runs: DryRuns = field(default_factory=DryRuns)
 
-    async def execute(self, step: Create | Patch | Delete | CreateCA | KeepCA | WriteSecret | EtcdStep) -> None:
+    async def execute(
+        self, step: Create | Patch | Delete | CreateCA | ChangeCA | KeepCA | WriteSecret | EtcdStep
+    ) -> None:
         """Carry out `step`. Raises KubeError, and whatever `MembershipExecutor` raises."""
         chosen = self.observed.cluster.spec.pod.security_context
         match step:
@@ -49,6 +54,8 @@ class Executor:
                 await change_object(self.kube, self._namespace, step, chosen)
             case CreateCA():
                 await self._create_ca(step)
+            case ChangeCA():
+                await self._change_ca(step)
             case KeepCA():
                 await self._keep_ca(step)
             case WriteSecret():
@@ -67,38 +74,35 @@ class Executor:
 
     async def _create_ca(self, step: CreateCA) -> None:
         if step.copy_of is None:
-            ca = pki.new_ca(step.common_name, fresh=pki.fresh(), now=self.observed.at)
-            data = {CERTIFICATE: ca.certificate, KEY: ca.key, CA_BUNDLE: ca.certificate}
+            data = ca_data(first_ca(step.name, step.start, fresh=pki.fresh(), now=self.observed.at))
         else:
             data = dict(self.observed.kept_cas[step.copy_of].data)
         await self.kube.create(
             Kind.SECRET, self._namespace, secret(self._identity, step.name, data, labels=step.labels)
         )
 
+    async def _change_ca(self, step: ChangeCA) -> None:
+        ca = changed_ca(step.name, self._ca(step.name), step.change, fresh=pki.fresh(), now=self.observed.at)
+        patch = {"data": _replacing(self.observed.secrets[step.name].data, ca_data(ca))}
+        await _patch(self.kube, self._namespace, Kind.SECRET, step.target, patch)
+
     async def _keep_ca(self, step: KeepCA) -> None:
-        data = {key: self._ca_data(step.source, key) for key in (CERTIFICATE, KEY, CA_BUNDLE)}
+        data = {key: value for key, value in self.observed.secrets[step.source].data.items() if key in ALL_KEYS}
         body = secret(self._identity, step.name, data, labels=step.labels)
         claim = {"apiVersion": Kind.CLAIM.value.api_version, "kind": Kind.CLAIM.value.kind}
         owners = {"ownerReferences": [{**claim, "name": each.name, "uid": each.uid} for each in step.owners]}
         if step.target is None:
             await self.kube.create(Kind.SECRET, self._namespace, {**body, "metadata": body["metadata"] | owners})
         else:
-            patch = {"metadata": owners, "data": body["data"]}
+            patch = {"metadata": owners, "data": _replacing(self.observed.kept_cas[step.name].data, data)}
             await _patch(self.kube, self._namespace, Kind.SECRET, step.target, patch)
 
     async def _write_certificates(self, step: WriteSecret) -> None:
         data = {key: text.encode() for key, text in step.wanted.texts.items() if text is not None}
-        data |= {key: self._ca_data(name, CA_BUNDLE) for key, name in step.wanted.bundles.items()}
+        data |= {key: bundle_for(self._ca(name), key) for key, name in step.wanted.bundles.items()}
         for leaf in step.wanted.certificates:
             if leaf.prefix in step.issue:
-                issued = pki.issue(
-                    self._ca(leaf.ca_secret),
-                    leaf.profile,
-                    common_name=leaf.common_name,
-                    names=leaf.names,
-                    fresh=pki.fresh(),
-                    now=self.observed.at,
-                )
+                issued = self._issue(leaf)
                 data |= {f"{leaf.prefix}.crt": issued.certificate, f"{leaf.prefix}.key": issued.key}
         if step.target is None:
             body = secret(self._identity, step.name, data, labels=step.wanted.labels)
@@ -111,11 +115,23 @@ class Executor:
         patch = {"data": absent | {key: base64.b64encode(value).decode() for key, value in data.items()}}
         await _patch(self.kube, self._namespace, Kind.SECRET, step.target, patch)
 
-    def _ca(self, name: str) -> pki.KeyPair:
-        return pki.KeyPair(self._ca_data(name, CERTIFICATE), self._ca_data(name, KEY))
+    def _issue(self, leaf: Certificate) -> pki.KeyPair:
+        """Return a new certificate with its chain, or the user's server certificate."""
+        used = self._ca(leaf.ca_secret).in_use(leaf.profile)
+        if leaf.profile is pki.Profile.SERVER and used.server is not None:
+            return used.server.pair
+        now, name = self.observed.at, leaf.common_name
+        issued = pki.issue(used.ca.pair, leaf.profile, common_name=name, names=leaf.names, fresh=pki.fresh(), now=now)
+        return pki.KeyPair(issued.certificate + used.ca.chain, issued.key)
 
-    def _ca_data(self, name: str, key: str) -> bytes:
-        return self.observed.secrets[name].data[key]
+    def _ca(self, name: str) -> Authority:
+        return read_ca(self.observed.secrets[name].data)
+
+
+def _replacing(old: Mapping[str, bytes], new: Mapping[str, bytes]) -> Json:
+    """Return the patch for the data of a CA's Secret. It removes the keys of a rotation that has moved on."""
+    removed = {key: None for key in ALL_KEYS if key in old and key not in new}
+    return removed | {key: base64.b64encode(value).decode() for key, value in new.items()}
 
 
 async def change_object(kube: Kube, namespace: str, step: Step, chosen: Collection[str] = ()) -> None:

@@ -10,6 +10,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Self
 
 from etcd_operator.api.backup import BackupSettings
+from etcd_operator.api.certificates import CertificateSettings
 from etcd_operator.api.maintenance import MaintenanceSettings
 from etcd_operator.api.network import PolicySettings, ServiceSettings
 from etcd_operator.api.pin import Pin
@@ -223,6 +224,7 @@ class ClusterSpec:
     maintenance: MaintenanceSettings | None = None
     sizing: Sizing = field(default_factory=Sizing)
     pins: tuple[Pin, ...] = ()
+    certificates: CertificateSettings = field(default_factory=CertificateSettings)
     auth: AuthSettings | None = None
     service: ServiceSettings | None = None
     network_policy: PolicySettings | None = None
@@ -283,6 +285,7 @@ class ClusterSpec:
             bootstrap=Bootstrap.parse(spec.get("bootstrap", {})),
             maintenance=MaintenanceSettings.parse(spec["maintenance"]) if "maintenance" in spec else None,
             pins=(pin,) if pin.is_set else (),
+            certificates=CertificateSettings.parse(tls),
             auth=AuthSettings.parse(spec["auth"]) if "auth" in spec else None,
             service=ServiceSettings.parse(spec["service"]) if "service" in spec else None,
             network_policy=PolicySettings.parse(spec["networkPolicy"]) if "networkPolicy" in spec else None,

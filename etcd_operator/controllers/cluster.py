@@ -11,13 +11,16 @@ from etcd_operator.act.dry_runs import DryRuns
 from etcd_operator.act.execute import Executor
 from etcd_operator.act.maintenance import IncomparableError, compact, compare_hashes
 from etcd_operator.act.membership import CHANGE_WITHIN, MembershipExecutor
+from etcd_operator.api.certificates import DEFAULT_CLUSTER_DOMAIN
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.controllers.cluster_metrics import ClusterMetrics
 from etcd_operator.etcd.fence import check_lease
+from etcd_operator.etcd.handshake import shake_hands
 from etcd_operator.format1 import cluster as format1
 from etcd_operator.observation.findings import Comparison
 from etcd_operator.observe.access import Access
 from etcd_operator.observe.backups import Backups
+from etcd_operator.observe.certificates import with_certificates
 from etcd_operator.observe.cluster import observe
 from etcd_operator.observe.history import History
 from etcd_operator.observe.nodes import Nodes
@@ -38,6 +41,7 @@ if TYPE_CHECKING:
 
     from etcd_operator.api.cluster import Json
     from etcd_operator.etcd.client import EtcdClient
+    from etcd_operator.etcd.handshake import ShakeHands
     from etcd_operator.observation import Observation
     from etcd_operator.plan.model import Step
     from etcd_operator.resources.pod import OperatorImage
@@ -61,6 +65,8 @@ class ClusterReconciler(Reconciler["Observation"]):
     start_check: OperatorImage
     remaining: Callable[[], float]
     progress: Callable[[str], Awaitable[int | None]] = download_progress
+    shake_hands: ShakeHands = shake_hands
+    cluster_domain: str = DEFAULT_CLUSTER_DOMAIN
     entropy: Callable[[], bytes] = _entropy
     memory: LastKnownState = field(default_factory=LastKnownState)
     _nodes: Nodes = field(default_factory=Nodes)
@@ -95,6 +101,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             highest=self.memory.expected,
         )
         observed = await self.access.read(self.kube, self.etcd, observed)
+        observed = await with_certificates(self.kube, self.shake_hands, observed, self.cluster_domain)
         return replace(observed, findings=self.history.learn(observed, results))
 
     def decide(self, observed: Observation, *, restricted: bool) -> Decision:

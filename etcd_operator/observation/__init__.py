@@ -13,6 +13,7 @@ from etcd_operator.agent_api.reports import RestoreReports, RestoreTest, SavedBa
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.observation.access import Policy as Policy
 from etcd_operator.observation.access import User as User
+from etcd_operator.observation.certificates import Certificates
 from etcd_operator.observation.findings import Findings
 from etcd_operator.observation.pod import Cause as Cause
 from etcd_operator.observation.pod import Meta as Meta
@@ -388,6 +389,7 @@ class Observation:
     kept_cas: Mapping[str, Secret] = field(default_factory=dict)
     source_backup: Backup | Unknown | None = None
     findings: Findings = field(default_factory=Findings)
+    certificates: Certificates = field(default_factory=Certificates)
     running_backups: tuple[Backup, ...] | Unknown = ()
     backup_store: StoreSpec | Unknown | None = None
     users: tuple[User, ...] | Unknown | None = None

@@ -1,7 +1,16 @@
 """Issues a cluster's certificates. Each cluster has two CAs: one for peers and one for clients."""
 
 from etcd_operator.pki.chains import certificates, key_id, verified_ca, verified_server
-from etcd_operator.pki.check import Reissue, ca_problem, expires_at, reissue_reason, renew_at, validity
+from etcd_operator.pki.check import (
+    Reissue,
+    ca_defect,
+    ca_problem,
+    expires_at,
+    is_signed,
+    reissue_reason,
+    renew_at,
+    validity,
+)
 from etcd_operator.pki.issue import (
     CA_LIFETIME,
     LEAF_LIFETIME,
@@ -23,10 +32,12 @@ __all__ = [
     "Profile",
     "Reissue",
     "bundle",
+    "ca_defect",
     "ca_problem",
     "certificates",
     "expires_at",
     "fresh",
+    "is_signed",
     "issue",
     "key_id",
     "new_ca",

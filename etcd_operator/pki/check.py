@@ -64,7 +64,7 @@ def reissue_reason(
 
 def ca_problem(ca: KeyPair, *, now: datetime) -> str | None:
     """Return why a CA read from its Secret can't sign certificates, as a clause for messages, or None if it can."""
-    defect = _ca_defect(ca)
+    defect = ca_defect(ca)
     if defect is not None:
         return defect
     _, not_after = validity(ca.certificate)
@@ -95,7 +95,8 @@ def _defect(leaf: KeyPair, profile: Profile, common_name: str, names: frozenset[
 
 
 @lru_cache(maxsize=_CACHE)
-def _ca_defect(ca: KeyPair) -> str | None:
+def ca_defect(ca: KeyPair) -> str | None:
+    """Return the same as `ca_problem`, but not that the CA has expired."""
     try:
         certificate = x509.load_pem_x509_certificate(ca.certificate)
         key = private_key(ca.key)
@@ -110,6 +111,12 @@ def _ca_defect(ca: KeyPair) -> str | None:
     if key.public_key() != certificate.public_key():
         return "its key belongs to another certificate"
     return None
+
+
+@lru_cache(maxsize=_CACHE)
+def is_signed(certificate: bytes, *, by: bytes) -> bool:
+    """Return whether the first certificate of a chain is signed by a CA in the bundle `by`."""
+    return any(_issued(leaf, by=ca) for leaf in _cas(certificate)[:1] for ca in _cas(by))
 
 
 def _cas(bundle: bytes) -> list[x509.Certificate]:

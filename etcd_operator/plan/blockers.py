@@ -15,6 +15,7 @@ from etcd_operator.plan.facts.hashes import hash_blockers
 from etcd_operator.plan.facts.images import wrong_images
 from etcd_operator.plan.facts.loss import loss
 from etcd_operator.plan.facts.minimum_revision import outdated
+from etcd_operator.plan.facts.own_secrets import own_secret_blockers
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
 from etcd_operator.plan.facts.restarts import all_fail, not_ready_reason, too_large_database
 from etcd_operator.plan.facts.restore import restore_blockers
@@ -63,6 +64,7 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
     return (
         *rollback_blockers(state),
         *_of_cas(state),
+        *own_secret_blockers(state),
         *restore_blockers(state),
         *of_membership,
         *_of_members(state),
@@ -73,10 +75,10 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
 
 def _of_cas(state: ClusterState) -> Iterator[Blocker]:
     for name, problem in unusable_cas(state).items():
-        message = (
-            f"Secret {name}: {problem}: restore the Secret from a backup of the namespace. Members run until their "
-            "certificates expire"
-        )
+        advice = "restore the Secret from a backup of the namespace. Members run until their certificates expire"
+        if name in state.cas.intact:
+            advice = "set replicas to 0, renew or rotate the CA, and start the members again"
+        message = f"Secret {name}: {problem}: {advice}"
         yield Blocker("renew certificates", BlockReason.CA_UNUSABLE, message)
 
 

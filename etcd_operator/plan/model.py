@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Meta
     from etcd_operator.pki import Profile
     from etcd_operator.record import MembershipRecord
+    from etcd_operator.resources.ca_change import Change, Start
     from etcd_operator.resources.kinds import Kind
 
 REQUEUE_STABLE = 5.0
@@ -73,13 +74,27 @@ class Delete:
 
 @dataclass(frozen=True, slots=True)
 class CreateCA:
-    """Create a CA for the cluster and store it in a Secret. With `copy_of`, it is the CA that this Secret has kept."""
+    """Create the Secret of a CA, with the keys of `start`. With `copy_of`, it is the CA that this Secret has kept."""
 
     name: str
-    common_name: str
+    start: Start
     labels: dict[str, str]
     why: str
     copy_of: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class ChangeCA:
+    """Write the next generation of a CA's Secret, if it is still the one that was observed."""
+
+    target: Meta
+    change: Change
+    why: str
+
+    @property
+    def name(self) -> str:
+        """The Secret's name."""
+        return self.target.name
 
 
 @dataclass(frozen=True, slots=True)
@@ -221,7 +236,7 @@ EtcdStep = MembershipChange | MoveLeader | Downgrade | DisarmAlarms
 LongStep = Compact | CompareHashes
 """These may take minutes, so they continue beside later reconciles."""
 
-Step = Create | Patch | Delete | CreateCA | KeepCA | WriteSecret | EtcdStep | ChangeAuth | LongStep
+Step = Create | Patch | Delete | CreateCA | ChangeCA | KeepCA | WriteSecret | EtcdStep | ChangeAuth | LongStep
 """Steps on etcd run only if its member list is still the one that was observed."""
 
 

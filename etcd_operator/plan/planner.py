@@ -43,6 +43,8 @@ only at what was observed, and none relies on another one's step in the same pla
 | 28 | back_up | nothing: Jobs take the backups |
 | 29 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
+If none of them has a step, update_cas renews or rotates the CAs: each stage needs all Secrets to be up to date.
+
 With nothing else to do, keep_client_ca updates the copy of the client CA. NetworkPolicies are applied beside any plan,
 because the first Pod of a restore already needs its policy.
 
@@ -60,9 +62,11 @@ from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.check import checked
 from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.facts.rollback import with_rollback
+from etcd_operator.plan.facts.rotation import secrets_are_current
 from etcd_operator.plan.in_place.phases import restore_in_place
 from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
 from etcd_operator.plan.rollback import contain_rollback
+from etcd_operator.plan.rules.authorities import change_cas
 from etcd_operator.plan.rules.backups import back_up
 from etcd_operator.plan.rules.certificates import keep_client_ca, write_secrets
 from etcd_operator.plan.rules.cleanup import clean_up
@@ -96,10 +100,23 @@ if TYPE_CHECKING:
 
 
 def hibernate(state: ClusterState) -> Plan | None:
-    """With `replicas: 0`, stop all members and set the owner of their claims. Nothing else is decided."""
+    """With `replicas: 0`, stop all members, set the owner of their claims, and keep the CAs from expiring."""
     if state.observed.cluster.spec.replicas > 0:
         return None
-    return stop_all(state) or set_claim_owner(state) or stay_hibernated(state)
+    return stop_all(state) or set_claim_owner(state) or _update_hibernated_cas(state) or stay_hibernated(state)
+
+
+def _update_hibernated_cas(state: ClusterState) -> Plan | None:
+    """Members must start with the current CAs: with expired ones, the operator couldn't restart them one by one."""
+    if state.observed.pods or not state.record.accepts_clients:
+        return None
+    return (None if secrets_are_current(state) else write_secrets(state)) or update_cas(state)
+
+
+def update_cas(state: ClusterState) -> Plan | None:
+    """Renew or rotate the CAs. The copy of the client CA is updated first, so it is never two stages behind."""
+    decision = change_cas(state)
+    return decision and (keep_client_ca(state) or decision)
 
 
 def disrupt(state: ClusterState) -> Plan | None:
@@ -176,6 +193,8 @@ def _manage(state: ClusterState) -> Plan:
             return replace(checked(state, [decision]), blocked=decision.blocked + against)
     against = blockers(state)
     decisions = [decision for rule in TOGETHER if (decision := rule(state)) is not None]
+    if not any(decision.steps for decision in decisions) and (of_cas := update_cas(state)) is not None:
+        decisions.append(of_cas)
     if not decisions and (copy := keep_client_ca(state)) is not None:
         decisions = [copy]
     if decisions:

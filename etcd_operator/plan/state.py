@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING
 from etcd_operator.etcd.versions import knows_flag, parse_version, running_version
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.model import Plan
+from etcd_operator.resources.authorities import read_authorities
 from etcd_operator.resources.names import SUFFIX_ALPHABET, SUFFIX_LENGTH, Identity, member_name, member_of, peer_url
 from etcd_operator.resources.pod import tag
 from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since, made_of, pin_of, repository_of
+from etcd_operator.resources.trust import has_outdated_trust
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import ClusterSpec
@@ -22,6 +24,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Observation, Pod
     from etcd_operator.plan.model import Step
     from etcd_operator.record import MembershipRecord
+    from etcd_operator.resources.authorities import Authorities
     from etcd_operator.resources.pod import OperatorImage
 
 
@@ -33,8 +36,9 @@ REQUEUE_SOON = 0.25
 class Takeover:
     """What the rules must know about the other cluster during a restore in place, whose objects they don't see.
 
-    `names` are taken. The new revision is at least `revision`. With `keeps_cas`, no CA may be created. `client_ca` is
-    the Secret with an earlier cluster's CA. `version` is that of the members whose volumes are the source.
+    `names` are taken. The new revision is at least `revision`. With `keeps_cas`, no CA may be created or rotated.
+    `client_ca` is the Secret with an earlier cluster's CA. `version` is that of the members whose volumes are the
+    source.
     """
 
     names: frozenset[str] = frozenset()
@@ -60,6 +64,11 @@ class ClusterState:
         """The name, namespace and UID of the cluster."""
         cluster = self.observed.cluster
         return Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)
+
+    @cached_property
+    def cas(self) -> Authorities:
+        """The CAs of the cluster."""
+        return read_authorities(self.observed)
 
     @cached_property
     def membership(self) -> Membership | None:
@@ -125,6 +134,8 @@ class ClusterState:
         if (key := (pod.member, annotation)) not in self._changes:
             self._changes[key] = changed_since(annotation, self.spec_of(pod.member))
         changed = self._changes[key]
+        if has_outdated_trust(pod, self.observed.secrets.get(pod.member)):
+            changed = (*changed, "the trusted CAs")
         exchanged = pod.edited and tag(pod.image) not in ("", pin_of(annotation).tag or f"v{made_of(annotation)}")
         return changed or (("the image of the Pod",) if exchanged else ())
 

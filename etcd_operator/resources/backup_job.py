@@ -213,6 +213,8 @@ def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSetting
     yield f"--context={json.dumps({'spec': observed.cluster_spec}, separators=(',', ':'))}"
     if tls is not ClientTLS.OFF:
         yield f"--cacert={_TLS}/{CA_BUNDLE}"
+    if "serverName" in cluster.status.get("certificates", {}):
+        yield f"--server-name={identity.client_service}.{identity.namespace}.svc"
     if tls is ClientTLS.MUTUAL:
         yield from (f"--cert={_TLS}/{CERTIFICATE}", f"--key={_TLS}/{KEY}")
     if observed.backup.slot is None:

@@ -16,6 +16,8 @@ from etcd_operator.resources.names import (
 )
 from etcd_operator.resources.secret import (
     CLIENT_CA,
+    GATEWAY_CERTIFICATE,
+    GATEWAY_KEY,
     PEER_CA,
     PEER_CERTIFICATE,
     PEER_KEY,
@@ -102,6 +104,11 @@ def _client_tls(mode: ClientTLS) -> Iterator[str]:
     if mode is ClientTLS.MUTUAL:
         yield f"--trusted-ca-file={TLS_DIR}/{CLIENT_CA}"
         yield "--client-cert-auth=true"
+
+
+def gateway_arguments() -> tuple[str, ...]:
+    """Return the flags with which the HTTP gateway has a certificate of its own, instead of the server's."""
+    return f"--client-cert-file={TLS_DIR}/{GATEWAY_CERTIFICATE}", f"--client-key-file={TLS_DIR}/{GATEWAY_KEY}"
 
 
 def _peer_tls(spec: ClusterSpec) -> Iterator[str]:

@@ -26,6 +26,7 @@ from etcd_operator.resources.security import security_context
 from etcd_operator.resources.settings import APPLIED_SETTINGS, applied_settings
 from etcd_operator.resources.start import FirstStart, InitialClusterState, Restart
 from etcd_operator.resources.start_options import with_start_options
+from etcd_operator.resources.trust import FIRST_TRUST, add_trust
 from etcd_operator.resources.tuning import heap_limit, tuning
 from etcd_operator.startcheck.check import MINIMUM_REVISION_VARIABLE
 
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
 
     from etcd_operator.api.cluster import TLS, ClusterSpec, Json
     from etcd_operator.resources.names import Identity
+    from etcd_operator.resources.trust import Trust
 
 __all__ = [
     "CONTAINER_ANNOTATIONS",
@@ -112,13 +114,15 @@ def member_pod(
     start: FirstStart | Restart,
     start_check: OperatorImage,
     leaving: tuple[str, ...] = (),
+    trust: Trust = FIRST_TRUST,
 ) -> Json:
     """Return the Pod of `member`, without the label `serving`.
 
     It uses the claim of the same name. `leaving` are members that will be removed soon. The Pod may share a node with
-    them.
+    them. `trust` is that of the member's Secret.
     """
     body = _body(identity, spec, member, start, start_check)
+    add_trust(body, trust)
     body["metadata"]["annotations"][APPLIED_SETTINGS] = applied_settings(spec)
     for name in {VERSION_CONTAINER, START_CHECK_CONTAINER} - {each["name"] for each in body["spec"]["initContainers"]}:
         for prefix in CONTAINER_ANNOTATIONS:

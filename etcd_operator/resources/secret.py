@@ -16,6 +16,12 @@ if TYPE_CHECKING:
 PEER_CERTIFICATE, PEER_KEY, PEER_CA = "peer.crt", "peer.key", "peer-ca.crt"
 SERVER_CERTIFICATE, SERVER_KEY, CLIENT_CA = "server.crt", "server.key", "client-ca.crt"
 
+GATEWAY_CERTIFICATE, GATEWAY_KEY = "gateway.crt", "gateway.key"
+"""With these, etcd's HTTP gateway connects to its own member, which wouldn't accept a user's server certificate."""
+
+SERVER_NAME = "server-name"
+"""In the operator's Secret: the name to verify if all members may serve the same certificate."""
+
 INITIAL_CLUSTER = "initial-cluster"
 """In a member's Secret: the value of `--initial-cluster` for its first start.
 

@@ -22,6 +22,7 @@ from etcd_operator.plan.model import (
     REQUEUE_STABLE,
     Blocker,
     ChangeAuth,
+    ChangeCA,
     Create,
     CreateCA,
     Delete,
@@ -254,10 +255,10 @@ class Reconciler(ABC, Generic[Observed]):
 
 _ALL_MEMBERS = "the data of all members"
 
-_ON_KUBERNETES = Create | Patch | Delete | CreateCA | KeepCA | WriteSecret
+_ON_KUBERNETES = Create | Patch | Delete | CreateCA | ChangeCA | KeepCA | WriteSecret
 
 
-def _object(step: Create | Patch | Delete | CreateCA | KeepCA | WriteSecret) -> ObjectReference:
+def _object(step: Create | Patch | Delete | CreateCA | ChangeCA | KeepCA | WriteSecret) -> ObjectReference:
     kind = step.kind if isinstance(step, Create | Patch | Delete) else Kind.SECRET
     return ObjectReference(kind.value.kind, step.name)
 
@@ -275,6 +276,7 @@ def _key(step: Step) -> tuple[str, str]:
 
 _VERBS = {
     "CreateCA": "create",
+    "ChangeCA": "write",
     "KeepCA": "write",
     "WriteSecret": "write",
     "AddLearner": "add learner",

@@ -23,6 +23,7 @@ from etcd_operator.resources.quantity import quantity
 from etcd_operator.resources.tuning import defaulted_settings
 from etcd_operator.status.access import auth_status, policies_status
 from etcd_operator.status.backups import backup_health
+from etcd_operator.status.certificates import certificates
 from etcd_operator.status.conditions import conditions, degraded_reason, is_restoring
 from etcd_operator.status.health import health, is_hibernated, member_phase, members
 from etcd_operator.status.last_known import of_all, of_member
@@ -74,6 +75,7 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "sizing": cluster.spec.sizing.to_json(),
         "defaultedSettings": _defaulted_settings(observed, record),
         "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(observed)] or None,
+        "certificates": certificates(observed) or None,
         "backup": backup_health(observed).to_json() or None,
         "auth": auth_status(observed),
         "networkPolicies": policies_status(observed),

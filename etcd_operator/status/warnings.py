@@ -14,6 +14,7 @@ from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_F
 from etcd_operator.status.access import auth_warnings
 from etcd_operator.status.backup_warnings import backup_warnings
 from etcd_operator.status.capacity import almost_full, low_memory, small_volume
+from etcd_operator.status.certificates import certificate_warnings
 from etcd_operator.status.maintenance import fragmented, uncompared
 
 if TYPE_CHECKING:
@@ -44,6 +45,7 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         WarningReason.CLIENT_USER_MISSING: _missing_user(observed),
         WarningReason.OLD_MEMBERS_MAY_RUN: _old_members(observed),
         WarningReason.UNUSED_VOLUMES: _unused_volumes(observed),
+        **certificate_warnings(observed),
         **backup_warnings(observed),
         **auth_warnings(observed),
     }

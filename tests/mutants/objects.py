@@ -7,7 +7,7 @@ from tests.mutants.mutation import mutations
 MEMBERS = (
     *mutations(
         "plan/rules/pods.py",
-        ("a replacement may use the node of the member that it replaces", "leaving=leaving)", "leaving=())"),
+        ("a replacement may use the node of the member that it replaces", "leaving=leaving,", "leaving=(),"),
         (
             "a volume gets no Pod while its last process may still run",
             "state.record.bootstrapped and state.observed.node_of_missing_pod(member) and not may_bootstrap",
@@ -403,8 +403,8 @@ SUPPORTING_OBJECTS = (
         "plan/rules/certificates.py",
         (
             "no CA is created once a process may trust another one",
-            "if name not in state.observed.secrets and may_create_ca(state):",
-            "if name not in state.observed.secrets:",
+            "if name not in state.observed.secrets and may_create_ca(state) and",
+            "if name not in state.observed.secrets and",
         ),
     ),
     *mutations(
@@ -483,11 +483,6 @@ CREDENTIALS = (
     *mutations(
         "plan/facts/credentials.py",
         (
-            "peers and clients have different CAs",
-            "return peer if tls.client is ClientTLS.OFF else (*peer, identity.client_ca_secret)",
-            "return peer",
-        ),
-        (
             "no CA is created after bootstrap",
             "return not state.record.bootstrapped and not state.observed.pods",
             "return not state.observed.pods",
@@ -496,11 +491,6 @@ CREDENTIALS = (
             "no CA is created while a Pod may trust another one",
             "return not state.record.bootstrapped and not state.observed.pods",
             "return not state.record.bootstrapped",
-        ),
-        (
-            "an unusable CA issues no certificates",
-            "            if problem is not None:\n                lost[name] = problem\n",
-            "",
         ),
         (
             "disabled bootstrap is never enabled again",

@@ -222,8 +222,8 @@ HIBERNATION = (
         ),
         (
             "storage.whenDeleted applies to hibernated clusters",
-            "or set_claim_owner(state) or stay_hibernated(state)",
-            "or stay_hibernated(state)",
+            "or set_claim_owner(state) or _update_hibernated_cas(state)",
+            "or _update_hibernated_cas(state)",
         ),
     ),
     *mutations(

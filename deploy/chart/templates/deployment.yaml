@@ -47,6 +47,9 @@ spec:
             - --lease-namespace=$(POD_NAMESPACE)
             - --lease-name={{ .Values.leaderElection.leaseName }}
             - --http-port=8080
+            {{- if ne (.Values.clusterDomain | default "cluster.local") "cluster.local" }}
+            - --cluster-domain={{ .Values.clusterDomain }}
+            {{- end }}
             - --log-level={{ .Values.log.level }}
             - --log-format={{ .Values.log.format }}
             - --start-check-image={{ include "etcd-operator.image" . }}

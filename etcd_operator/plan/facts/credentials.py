@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.cluster import ClientTLS, PeerTLS
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
-from etcd_operator.pki import KeyPair, ca_problem
 from etcd_operator.resources import secret as keys
+from etcd_operator.resources.authorities import ca_names
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED, initial_cluster, member_of
 from etcd_operator.resources.secret import INITIAL_CLUSTER
 
@@ -21,9 +20,7 @@ def ca_secrets(state: ClusterState) -> tuple[str, ...]:
 
     With a shared CA, every application could send Raft messages to the peer port (etcd-behavior.md#tls-and-dns).
     """
-    identity, tls = state.identity, state.spec.tls
-    peer = (identity.peer_ca_secret,) if tls.peer is PeerTLS.MUTUAL else ()
-    return peer if tls.client is ClientTLS.OFF else (*peer, identity.client_ca_secret)
+    return tuple(ca_names(state.observed).values())
 
 
 def may_create_ca(state: ClusterState) -> bool:
@@ -34,21 +31,10 @@ def may_create_ca(state: ClusterState) -> bool:
 def unusable_cas(state: ClusterState) -> dict[str, str]:
     """Return why a CA can't issue certificates, by the name of its Secret.
 
-    The operator never replaces a CA: members with certificates of different CAs can't connect to each other.
+    The operator never replaces such a CA: members with certificates of different CAs can't connect to each other.
     """
-    lost: dict[str, str] = {}
-    for name in ca_secrets(state):
-        secret = state.observed.secrets.get(name)
-        if secret is not None:
-            ca = KeyPair(secret.data.get(keys.CERTIFICATE, b""), secret.data.get(keys.KEY, b""))
-            problem = ca_problem(ca, now=state.observed.at)
-            if problem is None and not secret.data.get(keys.CA_BUNDLE):
-                problem = f"it has no {keys.CA_BUNDLE}"
-            if problem is not None:
-                lost[name] = problem
-        elif not may_create_ca(state):
-            lost[name] = "it is gone"
-    return lost
+    gone = (name for name in ca_secrets(state) if name not in state.observed.secrets and not may_create_ca(state))
+    return state.cas.problems | dict.fromkeys(gone, "it is gone")
 
 
 def may_bootstrap(state: ClusterState, member: str) -> bool:

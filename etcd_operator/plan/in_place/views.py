@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
 from etcd_operator.api.cluster import Bootstrap
-from etcd_operator.pki import KeyPair, ca_problem
 from etcd_operator.plan.facts.in_place import source_claims
 from etcd_operator.plan.facts.versions import unsafe_version_reason
 from etcd_operator.plan.state import ClusterState, Takeover
+from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.ownership import CLUSTER_UID
-from etcd_operator.resources.secret import CERTIFICATE, KEY
 
 if TYPE_CHECKING:
     from collections.abc import Container, Mapping
@@ -29,7 +29,7 @@ REVISION_GAP = 10**9
 def old_view(state: ClusterState, old: MembershipRecord, new: MembershipRecord) -> ClusterState:
     """Return the cluster that is being replaced, without the objects of the restore."""
     observed = replace(_hiding(state.observed, new.named), restore_pods={}, store=None)
-    return replace(state, observed=observed, takeover=Takeover(new.named)).with_record(old)
+    return replace(state, observed=observed, takeover=Takeover(new.named, keeps_cas=True)).with_record(old)
 
 
 def new_view(
@@ -68,9 +68,9 @@ def earlier_uids(state: ClusterState, spec: RestoreSpec) -> tuple[str, ...]:
 
 def _kept_ca(state: ClusterState, uids: tuple[str, ...]) -> str | None:
     for name, secret in sorted(state.observed.kept_cas.items()):
-        ca = KeyPair(secret.data.get(CERTIFICATE, b""), secret.data.get(KEY, b""))
-        if secret.meta.labels.get(CLUSTER_UID) in uids and ca_problem(ca, now=state.observed.at) is None:
-            return name
+        with suppress(ValueError):
+            if secret.meta.labels.get(CLUSTER_UID) in uids and state.observed.at < read_ca(secret.data).expires_at:
+                return name
     return None
 
 

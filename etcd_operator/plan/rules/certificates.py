@@ -8,14 +8,22 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.cluster import ClientTLS, PeerTLS
 from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Unknown
-from etcd_operator.pki import KeyPair, Profile, reissue_reason
+from etcd_operator.pki import KeyPair, Profile, certificates, reissue_reason
 from etcd_operator.plan.facts.credentials import ca_secrets, initial_cluster_value, may_create_ca, unusable_cas
 from etcd_operator.plan.facts.logins import next_credentials
+from etcd_operator.plan.facts.member_certificates import (
+    generation_texts,
+    has_gateway_certificate,
+    names_of,
+    operator_texts,
+)
 from etcd_operator.plan.facts.minimum_revision import minimum_revision_texts
+from etcd_operator.plan.facts.own_secrets import first_keys
 from etcd_operator.plan.model import Certificate, CreateCA, KeepCA, Plan, SecretContent, WriteSecret
 from etcd_operator.plan.state import act
 from etcd_operator.resources import secret as keys
-from etcd_operator.resources.names import cluster_endpoint, peer_names, server_names
+from etcd_operator.resources.ca_secret import ALL_KEYS, bundle_for
+from etcd_operator.resources.names import cluster_endpoint, peer_names
 from etcd_operator.resources.ownership import KEPT_CA, TRUE, cluster_labels, member_labels, user_labels
 from etcd_operator.resources.users import secret_of
 
@@ -34,7 +42,7 @@ With authentication enabled, it is their etcd user, and only root may change mem
 
 def write_secrets(state: ClusterState) -> Plan | None:
     """Create missing CAs and Secrets, and update outdated ones if their CA can issue certificates."""
-    able = {name for name in ca_secrets(state) if name in state.observed.secrets} - set(unusable_cas(state))
+    able = set(state.cas.usable)
     written = (step for wanted in _wanted(state) if (step := _write(state, wanted, able)) is not None)
     steps: tuple[CreateCA | WriteSecret, ...] = (*_missing_cas(state), *written)
     if not steps:
@@ -46,9 +54,9 @@ def write_secrets(state: ClusterState) -> Plan | None:
 def _missing_cas(state: ClusterState) -> Iterator[CreateCA]:
     """Create missing CAs before the first process trusts one."""
     for name in ca_secrets(state):
-        if name not in state.observed.secrets and may_create_ca(state):
+        if name not in state.observed.secrets and may_create_ca(state) and (start := first_keys(state, name)):
             kept = state.takeover.client_ca if name == state.identity.client_ca_secret else None
-            yield CreateCA(name, name, cluster_labels(state.identity), f"creating Secret {name}", copy_of=kept)
+            yield CreateCA(name, start, cluster_labels(state.identity), f"creating Secret {name}", copy_of=kept)
 
 
 def keep_client_ca(state: ClusterState) -> Plan | None:
@@ -65,7 +73,7 @@ def keep_client_ca(state: ClusterState) -> Plan | None:
     if ca is None or not owners or not state.record.accepts_clients or source in unusable_cas(state):
         return None
     if copy is not None:
-        is_same = all(copy.data.get(key) == ca.data.get(key) for key in (keys.CERTIFICATE, keys.KEY, keys.CA_BUNDLE))
+        is_same = all(copy.data.get(key) == ca.data.get(key) for key in ALL_KEYS)
         if copy.meta.deleting or (is_same and copy.owners >= {owner.uid for owner in owners}):
             return None
     why = f"keeping a copy of the client CA with the volumes, in Secret {name}"
@@ -81,7 +89,7 @@ def _wanted(state: ClusterState) -> Iterator[SecretContent]:
     bundles = {} if tls.client is ClientTLS.OFF else {keys.CA_BUNDLE: client_ca}
     if bundles:
         leaves = _client_certificate(tls.client, OPERATOR_USER, client_ca)
-        yield SecretContent(identity.operator_secret, labels, leaves, bundles, {})
+        yield SecretContent(identity.operator_secret, labels, leaves, bundles, operator_texts(state))
     leaves = _client_certificate(tls.client, identity.client_secret, client_ca)
     yield SecretContent(
         identity.client_secret, labels, leaves, bundles, {keys.ENDPOINTS: cluster_endpoint(identity, tls)}
@@ -123,12 +131,13 @@ def _member(state: ClusterState, member: str) -> SecretContent:
         leaves.append(Certificate("peer", Profile.PEER, member, peer_names(identity, member), identity.peer_ca_secret))
         bundles[keys.PEER_CA] = identity.peer_ca_secret
     if tls.client is not ClientTLS.OFF:
-        leaves.append(
-            Certificate("server", Profile.SERVER, member, server_names(identity, member), identity.client_ca_secret)
-        )
+        leaves.append(Certificate("server", Profile.SERVER, member, names_of(state, member), identity.client_ca_secret))
+        if has_gateway_certificate(state):
+            leaves.append(Certificate("gateway", Profile.CLIENT, member, (), identity.client_ca_secret))
         bundles[keys.CLIENT_CA] = identity.client_ca_secret
     texts = {keys.INITIAL_CLUSTER: initial_cluster_value(state, member)} | minimum_revision_texts(state, member)
-    return SecretContent(member, member_labels(identity, member), tuple(leaves), bundles, texts)
+    of_cas = generation_texts(state, member)
+    return SecretContent(member, member_labels(identity, member), tuple(leaves), bundles, {**texts, **of_cas})
 
 
 def _write(state: ClusterState, wanted: SecretContent, able: set[str]) -> WriteSecret | None:
@@ -149,7 +158,9 @@ def _write(state: ClusterState, wanted: SecretContent, able: set[str]) -> WriteS
     stale = [
         key for key, text in signed.texts.items() if found.data.get(key) != (None if text is None else text.encode())
     ]
-    stale += [key for key, name in signed.bundles.items() if found.data.get(key) != _bundle(state, name)]
+    stale += [
+        key for key, name in signed.bundles.items() if found.data.get(key) != bundle_for(state.cas.usable[name], key)
+    ]
     if not issue and not stale:
         return None
     reasons = [f"{prefix} certificate of {wanted.name}: {reason}" for prefix, reason in issue.items()]
@@ -161,17 +172,17 @@ def _reissue(state: ClusterState, found: Secret, leaf: Certificate) -> str | Non
     certificate, key = found.data.get(f"{leaf.prefix}.crt"), found.data.get(f"{leaf.prefix}.key")
     if certificate is None or key is None:
         return "missing"
+    used = state.cas.usable[leaf.ca_secret].in_use(leaf.profile)
+    if leaf.profile is Profile.SERVER and used.server is not None:
+        return None if KeyPair(certificate, key) == used.server.pair else f"copying it from Secret {used.server.source}"
     reason = reissue_reason(
         KeyPair(certificate, key),
         leaf.profile,
         common_name=leaf.common_name,
         names=leaf.names,
-        bundle=_bundle(state, leaf.ca_secret),
+        bundle=used.ca.certificate,
         now=state.observed.at,
     )
+    if reason is None and certificates(certificate)[1:] != certificates(used.ca.chain):
+        return "its chain has changed"
     return None if reason is None else str(reason)
-
-
-def _bundle(state: ClusterState, ca: str) -> bytes:
-    """Return the CA certificates that members trust. There can be two while a CA is being replaced."""
-    return state.observed.secrets[ca].data[keys.CA_BUNDLE]

@@ -20,6 +20,7 @@ from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import HELD, TRUE
 from etcd_operator.resources.pod import FirstStart, InitialClusterState, Restart, member_pod
 from etcd_operator.resources.start_options import INITIAL_CHECK, USUAL
+from etcd_operator.resources.trust import trust_of_secret
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -152,7 +153,8 @@ def _steps(state: ClusterState, member: str) -> Iterator[Step]:
         start = _start(state, member)
         if start is not None:
             spec, leaving = state.spec_of(member), leaving_members(state)
-            body = member_pod(identity, spec, member, start=start, start_check=state.start_check, leaving=leaving)
+            trust, check = trust_of_secret(observed.secrets[member]), state.start_check
+            body = member_pod(identity, spec, member, start=start, start_check=check, leaving=leaving, trust=trust)
             yield Create(
                 Kind.POD, member, _gated(body) if member in state.record.held else body, f"creating Pod {member}"
             )

@@ -14,6 +14,7 @@ from etcd_operator.plan.model import Delete, Patch
 from etcd_operator.plan.state import act, wait
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.pod import Restart, member_pod
+from etcd_operator.resources.trust import trust_of_secret
 
 if TYPE_CHECKING:
     from etcd_operator.observation import Pod
@@ -46,7 +47,8 @@ def _with_dry_run(state: ClusterState, member: str, plan: Plan) -> Plan:
     match plan.steps:
         case (Patch() | Delete() as step,):
             spec = state.spec_of(member)
-            pod = member_pod(state.identity, spec, member, start=Restart(), start_check=state.start_check)
+            trust = trust_of_secret(state.observed.secrets.get(member))
+            pod = member_pod(state.identity, spec, member, start=Restart(), start_check=state.start_check, trust=trust)
             # After a step that succeeds, the next reconcile follows at once. A rejection may last for days.
             return replace(plan, steps=(replace(step, successor=pod),), requeue_after=1.0)
         case _:

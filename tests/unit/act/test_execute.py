@@ -14,6 +14,7 @@ from etcd_operator.act.execute import Executor
 from etcd_operator.act.membership import MembershipExecutor
 from etcd_operator.kube.errors import AlreadyExists, Conflict, NotFound, Refused
 from etcd_operator.plan.model import Create, CreateCA, Delete, KeepCA, Patch, Step
+from etcd_operator.resources.ca_change import Start
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import cluster_labels
 from tests.builders import (
@@ -38,7 +39,7 @@ if TYPE_CHECKING:
 
 MEMBER = MEMBERS[0]
 SERVICE: Json = {"metadata": {"name": "orders", "namespace": "shop"}, "spec": {}}
-CREATE_CA = CreateCA(IDENTITY.peer_ca_secret, IDENTITY.peer_ca_secret, cluster_labels(IDENTITY), "first start")
+CREATE_CA = CreateCA(IDENTITY.peer_ca_secret, Start(None, None, ""), cluster_labels(IDENTITY), "first start")
 
 
 @pytest.fixture
@@ -229,5 +230,5 @@ async def test_a_kept_ca_belongs_to_the_claims_and_can_be_used_again(kube):
     assert [(each["kind"], each["uid"]) for each in references] == [
         ("PersistentVolumeClaim", each.uid) for each in owners
     ]
-    await do(kube, CreateCA("again", "again", {}, "restore", copy_of=name), observed)
+    await do(kube, CreateCA("again", Start(None, None, ""), {}, "restore", copy_of=name), observed)
     assert secret(kube, name) == secret(kube, "again") == observed.secrets[IDENTITY.client_ca_secret].data

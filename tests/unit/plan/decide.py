@@ -8,6 +8,7 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.model import (
     AddLearner,
+    ChangeCA,
     Compact,
     CompareHashes,
     Create,
@@ -15,6 +16,7 @@ from etcd_operator.plan.model import (
     Delete,
     DisarmAlarms,
     Downgrade,
+    KeepCA,
     MoveLeader,
     Patch,
     Plan,
@@ -90,8 +92,8 @@ def _describe(step: Step) -> str:
     match step:
         case Create() | Patch() | Delete():
             return f"{type(step).__name__.lower()} {step.kind.value.kind} {step.name}"
-        case CreateCA():
-            return f"create CA {step.name}"
+        case CreateCA() | ChangeCA() | KeepCA():
+            return f"{type(step).__name__.removesuffix('CA').lower()} CA {step.name}"
         case WriteSecret(target=None):
             return f"create credentials {step.name}"
         case WriteSecret():

@@ -73,7 +73,7 @@ def test_common_names_of_cas_are_valid_for_the_longest_cluster_names() -> None:
     observed = replace(observed, cluster=replace(observed.cluster, meta=meta, namespace="n" * 63))
     cas = [step for step in decide(observed).steps if isinstance(step, CreateCA)]
     assert len(cas) == 2
-    assert all(1 <= len(step.common_name) <= 64 for step in cas)
+    assert all(1 <= len(step.name) <= 64 for step in cas)
 
 
 @pytest.mark.parametrize(("size", "kept"), [(1, 1), (3, 2), (5, 3), (7, 4)])

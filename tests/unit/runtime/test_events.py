@@ -10,6 +10,7 @@ from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.kube.errors import Refused, Unreachable
 from etcd_operator.plan.model import Blocker, CreateCA, Plan
 from etcd_operator.record import MembershipRecord
+from etcd_operator.resources.ca_change import Start
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.events import Note, Recorder, notes
 from etcd_operator.status.warnings import warnings
@@ -19,7 +20,7 @@ from tests.unit.status.write import status_of
 
 SEEN = an_observation(Stage.STABLE)
 CLUSTER = SEEN.cluster
-STEP = CreateCA("orders-peer-ca", "orders-peer-ca", {}, "missing")
+STEP = CreateCA("orders-peer-ca", Start(None, None, ""), {}, "missing")
 WORK = Plan(Action.CREATE_PODS, "orders-bbbbb has no Pod", CLUSTER.record, steps=(STEP,))
 IDLE = Plan(Action.STABLE, "everything is as specified", CLUSTER.record)
 BLOCKER = Blocker("start orders-bbbbb", BlockReason.IMAGE, "not found")

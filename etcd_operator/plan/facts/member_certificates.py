@@ -1,0 +1,74 @@
+"""What the Secrets of members and of the operator need beyond the usual certificates."""
+
+from __future__ import annotations
+
+import ipaddress
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.certificates import is_dns_name
+from etcd_operator.api.cluster import ClientTLS
+from etcd_operator.resources.authorities import ca_names
+from etcd_operator.resources.names import member_host, server_names
+from etcd_operator.resources.secret import SERVER_NAME
+from etcd_operator.resources.trust import PEER, generation_key, marker, trust_of_pod
+
+if TYPE_CHECKING:
+    from etcd_operator.plan.state import ClusterState
+
+
+def names_of(state: ClusterState, member: str) -> tuple[str, ...]:
+    """Return the names in the member's server certificate.
+
+    The addresses of a load balancer count only with `spec.service`. One that no certificate can have is left out.
+    """
+    identity, domain = state.identity, state.observed.certificates.cluster_domain
+    service = None if state.spec.service is None else state.observed.services.get(identity.client_service)
+    addresses = filter(_is_address, () if service is None else service.addresses)
+    in_domain = (f"{member_host(identity, name)}.{domain}" for name in (identity.client_service, member))
+    names = (*server_names(identity, member), *in_domain, *state.spec.certificates.extra_names, *addresses)
+    return tuple(dict.fromkeys(names))
+
+
+def _is_address(text: str) -> bool:
+    try:
+        ipaddress.ip_address(text)
+    except ValueError:
+        return is_dns_name(text)
+    return "%" not in text
+
+
+def has_gateway_certificate(state: ClusterState) -> bool:
+    """Return whether the members' HTTP gateways need a client certificate."""
+    return state.spec.tls.client is ClientTLS.MUTUAL and _shares_certificate(state)
+
+
+def operator_texts(state: ClusterState) -> dict[str, str]:
+    """Return the name that the operator verifies, if it can't be that of each member."""
+    name = member_host(state.identity, state.identity.client_service)
+    return {SERVER_NAME: name} if _shares_certificate(state) else {}
+
+
+def _shares_certificate(state: ClusterState) -> bool:
+    """Return whether the cluster has ever had a user's server certificate. Going back restarts no member."""
+    ca = state.cas.usable.get(state.identity.client_ca_secret)
+    return ca is not None and ca.gateway
+
+
+def generation_texts(state: ClusterState, member: str) -> dict[str, str]:
+    """Return the keys of the member's Secret that say which generation of each usable CA it has.
+
+    With `tls.client: Server`, etcd reads no client CA, so a new one restarts no member. The keys that the member's Pod
+    mounts are there, too: without them, its kubelet would stop refreshing the certificates.
+    """
+    pod = state.observed.pods.get(member)
+    mounted = () if pod is None else trust_of_pod(pod).markers
+    texts: dict[str, str] = {}
+    for role, name in ca_names(state.observed).items():
+        ca = state.cas.usable.get(name)
+        if ca is None or not ca.generation:
+            continue
+        texts[generation_key(role)] = str(ca.generation)
+        texts |= {key: "" for key in mounted if key.startswith(role)}
+        if ca.trust and (role == PEER or state.spec.tls.client is ClientTLS.MUTUAL):
+            texts[marker(role, ca.trust)] = ""
+    return texts

@@ -1,0 +1,114 @@
+"""Reads the CAs of a cluster from its Secrets, and finds those that are damaged, expired or from an earlier time."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from etcd_operator import pki
+from etcd_operator.api.certificates import RETIRE_CA, RotationStage
+from etcd_operator.api.cluster import ClientTLS, PeerTLS
+from etcd_operator.resources.ca_secret import read_ca
+from etcd_operator.resources.names import Identity
+from etcd_operator.resources.trust import CLIENT, PEER, generation_key
+
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from etcd_operator.observation import Observation
+    from etcd_operator.observation.certificates import Authority
+
+UNCONFIRMED_BEFORE_EXPIRY = timedelta(days=7)
+"""So long before the old CA expires, a rotation goes on without confirmation: it would soon lock out all clients."""
+
+STATUS_FIELDS = {PEER: "peerCA", CLIENT: "clientCA"}
+"""The fields of `status.certificates`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Authorities:
+    """The CAs whose Secrets exist, by the names of these. An expired CA is both `intact` and among the `problems`."""
+
+    intact: dict[str, Authority]
+    problems: dict[str, str]
+
+    @property
+    def usable(self) -> dict[str, Authority]:
+        """The CAs that may sign."""
+        return {name: ca for name, ca in self.intact.items() if name not in self.problems}
+
+
+def ca_names(observed: Observation) -> dict[str, str]:
+    """Return the Secrets of the CAs that the cluster needs, by `PEER` and `CLIENT`."""
+    cluster = observed.cluster
+    identity, tls = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), cluster.spec.tls
+    peer = {PEER: identity.peer_ca_secret} if tls.peer is PeerTLS.MUTUAL else {}
+    return peer if tls.client is ClientTLS.OFF else {**peer, CLIENT: identity.client_ca_secret}
+
+
+def read_authorities(observed: Observation) -> Authorities:
+    """Return the CAs of the cluster."""
+    found = Authorities({}, {})
+    for role, name in ca_names(observed).items():
+        if name not in observed.secrets:
+            continue
+        try:
+            ca = read_ca(observed.secrets[name].data)
+        except ValueError as error:
+            found.problems[name] = str(error)
+            continue
+        if problem := _outdated(observed, role, ca):
+            found.problems[name] = problem
+            continue
+        found.intact[name] = ca
+        if ca.expires_at <= observed.at:
+            found.problems[name] = f"it expired at {ca.expires_at.isoformat()}"
+    return found
+
+
+def known_generation(observed: Observation, role: str) -> int:
+    """Return the highest generation of the CA that the status or a member's Secret has.
+
+    It is 0 while no process may have used the CA, because the operator still replaces a missing one.
+    """
+    record = observed.cluster.record
+    if not (record.bootstrapped or record.in_place or observed.pods):
+        return 0
+    saved: int = observed.cluster.status.get("certificates", {}).get(STATUS_FIELDS[role], {}).get("generation", 0)
+    return max((saved, *(generation_of(observed, member, role) for member in record.all_members)))
+
+
+def generation_of(observed: Observation, member: str, role: str) -> int:
+    """Return the generation of the CA with which the member's Secret was last written."""
+    secret = observed.secrets.get(member)
+    text = b"" if secret is None else secret.data.get(generation_key(role), b"")
+    return int(text) if text.isdigit() and int(text) < 2**31 else 0
+
+
+def _outdated(observed: Observation, role: str, ca: Authority) -> str | None:
+    known = known_generation(observed, role)
+    if ca.generation < known:
+        return f"it is an old copy: it has generation {ca.generation}, and the cluster has used generation {known}"
+    members = (name for name in observed.pods if name in observed.secrets)
+    current = (name for name in members if generation_of(observed, name, role) == ca.generation)
+    trusted = [
+        each for name in current for each in pki.certificates(observed.secrets[name].data.get(f"{role}.crt", b""))
+    ]
+    if trusted and pki.key_id(ca.keys.ca.certificate) not in map(pki.key_id, trusted):
+        return "it has another CA than the one that the members trust"
+    return None
+
+
+def confirmation_ends_at(ca: Authority) -> datetime | None:
+    """Return when the rotation goes on without confirmation; None without a rotation."""
+    return ca.old_expires_at and ca.old_expires_at - UNCONFIRMED_BEFORE_EXPIRY
+
+
+def awaits_confirmation(observed: Observation, cas: Authorities) -> bool:
+    """Return whether the rotation of the client CA waits for a user. That of the peer CA needs none."""
+    ca = cas.usable.get(ca_names(observed).get(CLIENT, ""))
+    if ca is None or ca.stage is not RotationStage.WAITING:
+        return False
+    end = confirmation_ends_at(ca)
+    return observed.cluster.meta.annotations.get(RETIRE_CA) != ca.rotation_id and (end is None or observed.at < end)

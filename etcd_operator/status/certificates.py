@@ -1,0 +1,113 @@
+"""Builds `status.certificates` and the warnings about CAs."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from etcd_operator import pki
+from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
+from etcd_operator.api.conditions import WarningReason
+from etcd_operator.api.times import timestamp
+from etcd_operator.resources.authorities import (
+    STATUS_FIELDS,
+    awaits_confirmation,
+    ca_names,
+    confirmation_ends_at,
+    known_generation,
+    read_authorities,
+)
+from etcd_operator.resources.names import Identity
+from etcd_operator.resources.secret import SERVER_NAME
+from etcd_operator.resources.trust import CLIENT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_operator.api.cluster import Json
+    from etcd_operator.observation import Observation
+    from etcd_operator.observation.certificates import Authority, Credential
+    from etcd_operator.resources.authorities import Authorities
+
+WARN_BEFORE = timedelta(days=180)
+"""With a shorter lifetime, the warning begins at its last quarter: cert-manager renews before that."""
+
+
+def certificates(observed: Observation) -> Json:
+    """Return `status.certificates`. Of a CA that is gone, damaged or an old copy, it keeps only the generation."""
+    cas, cluster = read_authorities(observed), observed.cluster
+    status: Json = {}
+    for role, name in ca_names(observed).items():
+        ca = cas.intact.get(name)
+        status[STATUS_FIELDS[role]] = {"generation": known_generation(observed, role)} if ca is None else _of_ca(ca)
+        if ca is not None and (server := ca.in_use(pki.Profile.SERVER).server) is not None:
+            status["server"] = _of_credential(server)
+    operator = observed.secrets.get(Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid).operator_secret)
+    if operator is not None and SERVER_NAME in operator.data:
+        status["serverName"] = f"{cluster.meta.name}.{cluster.namespace}.svc"
+    if rotation := _rotation(observed, cas):
+        status["rotation"] = rotation
+    return status
+
+
+def _of_credential(found: Credential) -> Json:
+    return {"expiresAt": timestamp(found.expires_at), **({"source": found.source} if found.source else {})}
+
+
+def _of_ca(ca: Authority) -> Json:
+    optional = {"stage": str(ca.stage or ""), "request": ca.request}
+    entry = {**_of_credential(ca.in_use(pki.Profile.SERVER).ca), "generation": ca.generation}
+    return entry | {key: value for key, value in optional.items() if value}
+
+
+def _rotation(observed: Observation, cas: Authorities) -> Json | None:
+    """Return the rotation of the client CA, which is the one that users confirm, or else that of the peer CA."""
+    client = cas.intact.get(ca_names(observed).get(CLIENT, ""))
+    ca = next((each for each in (client, *cas.intact.values()) if each is not None and each.rotation), None)
+    if ca is None or ca.rotation is None:
+        return None
+    end = confirmation_ends_at(ca)
+    return {
+        "id": ca.rotation_id,
+        "stage": str(ca.rotation.stage),
+        "since": timestamp(ca.rotation.since),
+        "needsConfirmation": awaits_confirmation(observed, cas),
+        **({"confirmBy": timestamp(end)} if end is not None and ca is client else {}),
+        "message": _confirmation(observed, cas) or ca.rotation.stage.meaning,
+    }
+
+
+def _confirmation(observed: Observation, cas: Authorities) -> str | None:
+    if not awaits_confirmation(observed, cas):
+        return None
+    cluster, ca = observed.cluster, cas.intact[ca_names(observed)[CLIENT]]
+    return (
+        "the Secrets of applications have changed. Once all applications have reloaded theirs, confirm with: kubectl "
+        f"-n {cluster.namespace} annotate --overwrite etcdcluster {cluster.meta.name} {RETIRE_CA}={ca.rotation_id}"
+    )
+
+
+def certificate_warnings(observed: Observation) -> dict[WarningReason, str | None]:
+    """Return the warnings about CAs; None for those that don't apply."""
+    cas = read_authorities(observed)
+    return {
+        WarningReason.CA_EXPIRING: "; ".join(_expiring(observed, cas)) or None,
+        WarningReason.CA_ROTATION_WAITING: _confirmation(observed, cas),
+    }
+
+
+def _expiring(observed: Observation, cas: Authorities) -> Iterator[str]:
+    for name, ca in cas.usable.items():
+        keys = ca.in_use(pki.Profile.SERVER)
+        for found in filter(None, (keys.ca, keys.server)):
+            first, last = pki.validity(found.certificate)
+            if observed.at < found.expires_at - min(WARN_BEFORE, (last - first) / 4):
+                continue
+            advice = (
+                f"renew Secret {found.source}" if found.source else f"find out why it isn't renewed, or set {ROTATE_CA}"
+            )
+            what = "the CA" if found is keys.ca else "the server certificate"
+            yield (
+                f"{what} in Secret {name} is valid until {timestamp(found.expires_at)}: "
+                f"{'complete the rotation' if ca.rotation else advice}"
+            )

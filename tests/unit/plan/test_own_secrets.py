@@ -1,0 +1,147 @@
+"""A user's CA and server certificate, and the names in server certificates."""
+
+from dataclasses import replace
+
+import pytest
+from cryptography import x509
+
+from etcd_operator.api.certificates import RotationStage
+from etcd_operator.api.network import ServiceSettings
+from etcd_operator.resources.ca_change import Copy, Start
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.status.certificates import certificate_warnings, certificates
+from tests.builders import IDENTITY, MEMBERS, NOW, Stage, a_spec, an_observation, having, without
+from tests.unit.pki.certificates import DAY, foreign
+from tests.unit.plan.decide import block_reasons, cluster_state, created_body, decide, steps_of
+from tests.unit.plan.rotating import (
+    CLIENT_CA,
+    PEER_CA,
+    asked,
+    ca_changes,
+    ca_of,
+    changed,
+    in_stage,
+    offering,
+    seen,
+    written,
+)
+
+A, CLIENT = MEMBERS[0], IDENTITY.client_secret
+STABLE = an_observation(Stage.STABLE)
+ROOT, OTHER_ROOT = foreign("root", now=NOW - DAY), foreign("other root")
+TEAM = foreign("team", by=ROOT, use_rsa=True, now=NOW - DAY, days=90)
+SERVER = foreign("etcd", by=ROOT, dns=["orders.shop.svc"], now=NOW - DAY, days=90)
+WITH_CA = in_stage(6, offering(STABLE, ca=TEAM, root=ROOT))
+WITH_SERVER = in_stage(6, offering(STABLE, server=SERVER, root=ROOT))
+
+
+def restarts(observed):
+    return bool(cluster_state(observed).changed_settings(observed.pods[A]))
+
+
+def test_members_trust_only_the_users_ca_and_applications_get_its_root_and_chain():
+    assert WITH_CA.secrets[A].data["client-ca.crt"] == TEAM.certificate
+    assert WITH_CA.secrets[CLIENT].data["ca.crt"] == ROOT.certificate
+    assert WITH_CA.secrets[CLIENT].data["tls.crt"].endswith(TEAM.certificate)
+    assert WITH_CA.secrets[A].data["server.crt"].endswith(TEAM.certificate)
+    assert certificates(WITH_CA)["clientCA"]["source"] == "own"
+    assert steps_of(decide(WITH_CA)) == set()
+
+
+def test_a_renewed_ca_is_copied_into_all_chains_without_a_rotation():
+    renewed = foreign("team", by=ROOT, key_of=TEAM)
+    observed = written(changed(offering(WITH_CA, ca=renewed, root=ROOT)))
+    assert ca_of(observed).rotation is None
+    assert observed.secrets[CLIENT].data["tls.crt"].endswith(renewed.certificate)
+    assert restarts(observed)
+
+
+@pytest.mark.parametrize(
+    ("ca", "root"), [(foreign("team", by=ROOT), ROOT), (foreign("team", by=OTHER_ROOT, key_of=TEAM), OTHER_ROOT)]
+)
+def test_another_key_or_root_starts_a_rotation(ca, root):
+    assert isinstance(ca_changes(offering(WITH_CA, ca=ca, root=root))[CLIENT_CA], Start)
+
+
+def test_the_operator_neither_renews_nor_rotates_a_users_ca():
+    assert ca_changes(asked(WITH_CA)).keys() == {PEER_CA}
+    old = written(replace(WITH_CA, at=NOW + 70 * DAY))
+    assert ca_changes(old) == {}
+    assert "renew Secret own" in certificate_warnings(old)["CAExpiring"]
+    assert certificate_warnings(replace(WITH_CA, at=NOW + 61 * DAY))["CAExpiring"] is None
+
+
+def test_a_secret_that_was_put_back_is_used_only_under_another_name():
+    old = foreign("team", by=ROOT, now=NOW - 9 * DAY)
+    observed = offering(WITH_CA, ca=old, root=ROOT)
+    assert (ca_changes(observed), block_reasons(decide(observed))) == ({}, ["TLSSecretUnusable"])
+    assert ca_changes(offering(WITH_CA, ca=old, root=ROOT, source="earlier"))
+    assert not ca_changes(offering(WITH_SERVER, server=foreign("e", by=ROOT, dns=["e"], now=NOW - 9 * DAY), root=ROOT))
+
+
+@pytest.mark.parametrize("observed", [WITH_CA, WITH_SERVER], ids=["CA", "server"])
+def test_a_secret_that_cannot_be_read_changes_nothing_and_members_still_get_certificates(observed):
+    observed = seen(observed, own_ca=None, own_server=None, rejected={"field": "Secret own: it doesn't exist"})
+    assert (steps_of(decide(observed)), block_reasons(decide(observed))) == (set(), ["TLSSecretUnusable"])
+    assert steps_of(decide(without(observed, Kind.SECRET, A))) == {f"create credentials {A}"}
+
+
+def test_a_new_cluster_waits_for_the_users_secret():
+    new = offering(without(an_observation(Stage.OBJECTS_CREATED), Kind.SECRET, CLIENT_CA), ca=TEAM, root=ROOT)
+    assert ca_of(changed(new)).keys.ca.pair == TEAM
+    assert CLIENT_CA not in changed(seen(new, own_ca=None, rejected={"field": "it doesn't exist"})).secrets
+
+
+def test_a_server_certificate_is_served_only_after_its_root_was_published_and_members_have_restarted():
+    first = written(changed(offering(STABLE, server=SERVER, root=ROOT)))
+    assert restarts(first)
+    assert first.secrets[CLIENT].data["ca.crt"] == ROOT.certificate + STABLE.secrets[CLIENT].data["ca.crt"]
+    assert first.secrets[A].data["server.crt"] == STABLE.secrets[A].data["server.crt"]
+    assert first.secrets[IDENTITY.operator_secret].data["server-name"] == b"orders.shop.svc"
+    assert certificates(first)["serverName"] == "orders.shop.svc"
+    assert "--client-cert-file" in str(created_body(decide(without(first, Kind.POD, A)), "Pod", A))
+    assert WITH_SERVER.secrets[A].data["server.crt"] == SERVER.certificate
+    assert WITH_SERVER.secrets[A].data["client-ca.crt"] == STABLE.secrets[A].data["client-ca.crt"]
+
+
+def test_a_renewed_server_certificate_is_copied_without_a_restart_even_during_a_rotation():
+    renewed, waiting = foreign("etcd", by=ROOT, dns=["orders.shop.svc"]), in_stage(3, asked(WITH_SERVER))
+    offered = offering(waiting, server=renewed, root=ROOT)
+    assert isinstance(ca_changes(offered)[CLIENT_CA], Copy)
+    observed = written(changed(offered))
+    assert observed.secrets[A].data["server.crt"] == renewed.certificate
+    assert ca_of(observed).stage is RotationStage.WAITING
+    assert not restarts(observed)
+
+
+def test_a_server_certificate_of_another_root_is_not_copied_at_once():
+    other = foreign("etcd", by=OTHER_ROOT, dns=["orders.shop.svc"])
+    observed = written(changed(offering(WITH_SERVER, server=other, root=OTHER_ROOT)))
+    assert observed.secrets[A].data["server.crt"] == SERVER.certificate
+    assert observed.secrets[CLIENT].data["ca.crt"] == OTHER_ROOT.certificate + ROOT.certificate
+
+
+def names(observed):
+    certificate = x509.load_pem_x509_certificate(written(observed).secrets[A].data["server.crt"])
+    return {
+        str(name.value) for name in certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    }
+
+
+def with_spec(observed, spec):
+    return replace(observed, cluster=replace(observed.cluster, spec=spec))
+
+
+def test_extra_names_and_the_cluster_domain_are_added_without_a_restart():
+    extra = ["etcd.example.com", "192.0.2.7", "2001:db8:0::7", "localhost"]
+    observed = seen(with_spec(STABLE, a_spec(tls={"extraNames": extra})), cluster_domain="corp")
+    added = {"etcd.example.com", "192.0.2.7", "2001:db8::7", "orders.shop.svc.corp", f"{A}.shop.svc.corp"}
+    assert names(observed) == names(STABLE) | added
+    assert steps_of(decide(written(observed))) == set()
+
+
+def test_the_addresses_of_a_load_balancer_are_added_only_with_spec_service():
+    observed = having(STABLE, replace(STABLE.services["orders"], addresses=("192.0.2.7", "lb.example.com", "bäd")))
+    assert names(observed) == names(STABLE)
+    spec = replace(STABLE.cluster.spec, service=ServiceSettings.parse({"type": "LoadBalancer"}))
+    assert names(with_spec(observed, spec)) - names(STABLE) == {"192.0.2.7", "lb.example.com"}
