@@ -11,7 +11,7 @@ from etcd_operator.etcd.client import Endpoint, Tls
 from etcd_operator.etcd.errors import EtcdError, Refusal, RefusedError, WrongClusterError
 from etcd_operator.observation import Etcd, MemberView, Unauthorized, Unknown
 from etcd_operator.resources.names import CLIENT_PORT, METRICS_PORT, Identity, member_host
-from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY
+from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY, SERVER_NAME
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable
@@ -89,7 +89,8 @@ def _endpoints(objects: Objects) -> dict[str, Endpoint]:
         tls = None
         if encrypted and secret is not None:
             data = secret.data
-            tls = Tls(data[CA_BUNDLE], data.get(CERTIFICATE), data.get(KEY), member_host(identity, pod.member))
+            host = member_host(identity, identity.client_service if SERVER_NAME in data else pod.member)
+            tls = Tls(data[CA_BUNDLE], data.get(CERTIFICATE), data.get(KEY), host)
         host = f"[{pod.ip}]" if ":" in pod.ip else pod.ip
         endpoints[pod.member] = Endpoint(
             pod.member, f"{host}:{CLIENT_PORT}", tls, cluster.record.cluster_id, f"http://{host}:{METRICS_PORT}"
