@@ -67,7 +67,7 @@ def take_backups(server: ApiServer, etcd: Etcd) -> None:
             "clusterID": hex_id(data.cluster_id),
             "revision": data.log.revision,
         }
-        if phase != "Complete":
+        if phase not in {"Complete", "Saving"}:  # a scenario sets Saving, and ends it
             status = {"phase": "Complete", **saved} if phase else {"phase": "Running"}
             about = backup["metadata"]
             server.patch(Kind.BACKUP, about["namespace"], about["name"], {"status": status}, status=True)

@@ -11,6 +11,7 @@ import re
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.certificates import RETIRE_CA
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED, SUFFIX_ALPHABET
@@ -49,6 +50,8 @@ _IGNORED = (
     "agreedAt",
     "repairedAt",
     "acceptedAt",
+    "expiresAt",
+    "confirmBy",
 )
 _BLOB = re.compile(r"blob:[0-9a-f]{16}")
 _USERNAME = re.compile(rf"-[{SUFFIX_ALPHABET}]{{8}}\b")
@@ -102,6 +105,8 @@ def _lines(world: World, kind: Kind, name: str, body: Json) -> Iterator[str]:
         yield f"{prefix}: {'deletionTimestamp' in metadata} {found}"
         return
     annotations = {key: value for key, value in metadata.get("annotations", {}).items() if key != TRAFFIC_STOPPED_AT}
+    if RETIRE_CA in annotations:  # its value is random
+        annotations[RETIRE_CA] = "confirmed"
     deleting = "deletionTimestamp" in metadata
     yield f"{prefix}: {json.dumps([metadata.get('labels'), annotations, deleting], sort_keys=True)}"
     match kind:
@@ -176,6 +181,9 @@ def _machines(world: World) -> Iterator[str]:
         trouble = None if box.trouble is None else box.trouble.reason
         variables = sorted((box.environment or {}).values())
         yield f"sandbox {pods.get(uid)}: {box.node} {box.stage} {box.running} {trouble} {variables} {uid in nodes.ran}"
+        if nodes.lazy_mounts and uid in pods:
+            yield f"mount {pods[uid]}: {box.files.items() >= secret_data(world.server, NAMESPACE, pods[uid]).items()}"
+    yield from (f"frozen mount: {name}" for name in nodes.frozen_mounts)
     yield f"machines: {sorted(nodes.power.items(), key=str)} {sorted(nodes.missing_images)}"
     yield f"quota: {sorted(map(str, world.server.limits.items()))} {sorted(map(str, world.server.forbidden))}"
     yield from (f"database {claims.get(uid)}: {database}" for uid, database in etcd.databases.items())

@@ -53,6 +53,7 @@ from etcd_operator.resources.pod import START_CHECK_CONTAINER
 from etcd_operator.resources.quantity import whole_number
 from etcd_operator.resources.secret import INITIAL_CLUSTER
 from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since
+from etcd_operator.resources.trust import has_outdated_trust
 from etcd_operator.resources.volume_pod import MARK
 from etcd_operator.startcheck.check import members_of
 from tests.simulation import storage
@@ -413,6 +414,8 @@ def _disrupts_nothing(world: World, call: Call) -> None:
     # With an outdated read of claims, the operator takes a volume for smaller than it is.
     changed = bool(changed_settings(world, body)) or world.stale_kinds == {Kind.CLAIM}
     changed = changed or (record.maintenance.turn is not None and record.maintenance.turn.member == call.name)
+    secret = world.server.find(Kind.SECRET, call.namespace, call.name)
+    changed = changed or (secret is not None and has_outdated_trust(parse.pod(body), parse.secret(secret)))
     force = call.grace_seconds == 0
     require(world, not (force and call.name in known.voters), f"I3: force-deletes the Pod of a voter: {call}")
     if "deletionTimestamp" in body["metadata"] or not world.replicas:

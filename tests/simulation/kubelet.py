@@ -37,7 +37,8 @@ _NO_SUCH_FILE = (
 class Sandbox:
     """A Pod on its node. `stage` is the container that runs, or runs next, and `files` is what it mounts of Secrets.
 
-    `environment` is set while a start check waits for other members. It was read when the container started.
+    `environment` is set while a start check waits for other members. It was read when the container started. `synced`
+    are the Pod's annotations when the files were last refreshed.
     """
 
     node: str
@@ -47,20 +48,25 @@ class Sandbox:
     running: bool = False
     trouble: ContainerFailure | None = None
     environment: Mapping[str, str] | None = None
+    synced: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Kubelet:
-    """What a kubelet can see of the world. Images in `missing_images` can't be pulled."""
+    """What a kubelet can see of the world. Images in `missing_images` can't be pulled.
+
+    With `lazy_mounts`, it refreshes a mounted Secret only when the Pod changes; for `frozen_mounts` never.
+    """
 
     server: ApiServer
     etcd: Etcd
     missing_images: frozenset[str]
+    lazy_mounts: bool = False
+    frozen_mounts: frozenset[str] = frozenset()
 
     def advanced(self, pod: Json, sandbox: Sandbox) -> Sandbox:
         """Return the sandbox one container further, or with what keeps it from getting there."""
-        # Mounted files stay when the Secret is deleted.
-        sandbox = replace(sandbox, files={**sandbox.files, **self.files(pod)})
+        sandbox = self._refreshed(pod, sandbox)
         match sandbox.stage:
             case _ if pod["metadata"]["uid"] in self.etcd.processes:
                 return sandbox if sandbox.trouble is None else replace(sandbox, trouble=None)
@@ -103,6 +109,13 @@ class Kubelet:
     def files(self, pod: Json) -> dict[str, bytes]:
         """Return what can be mounted of the member's Secret."""
         return secret_data(self.server, pod["metadata"]["namespace"], pod["metadata"]["name"])
+
+    def _refreshed(self, pod: Json, sandbox: Sandbox) -> Sandbox:
+        """Return the sandbox with the current files. They stay when the Secret is deleted."""
+        synced = str(pod["metadata"].get("annotations")) if self.lazy_mounts else ""
+        if pod["metadata"]["name"] in self.frozen_mounts or (self.lazy_mounts and synced == sandbox.synced):
+            return sandbox
+        return replace(sandbox, files={**sandbox.files, **self.files(pod)}, synced=synced)
 
     def _pull(self, pod: Json, stage: str) -> ContainerFailure | None:
         image = _container(pod, stage)["image"]

@@ -56,6 +56,8 @@ class Nodes:
     sandboxes: dict[str, Sandbox] = field(default_factory=dict)
     ran: frozenset[str] = frozenset()
     missing_images: frozenset[str] = frozenset()
+    lazy_mounts: bool = False
+    frozen_mounts: frozenset[str] = frozenset()
     stalled: frozenset[str] = frozenset()
     stuck: frozenset[str] = frozenset()
     store: BackupStore = NO_BACKUP
@@ -194,7 +196,7 @@ class Nodes:
 
     def _run(self, pod: Json) -> None:
         uid = pod["metadata"]["uid"]
-        kubelet = Kubelet(self.server, self.etcd, self.missing_images)
+        kubelet = Kubelet(self.server, self.etcd, self.missing_images, self.lazy_mounts, self.frozen_mounts)
         sandbox = self.sandboxes.get(uid)
         if sandbox is None:
             if not kubelet.mounts(pod):

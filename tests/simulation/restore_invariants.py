@@ -52,6 +52,8 @@ def check_call(world: World, call: Call | Change, *, late: bool) -> None:
         _keeps_the_newest_write(world, call)
         return
     rewrites = call.verb is not Verb.CREATE and (call.kind, call.name) in _OF_APPLICATIONS
+    if call.kind is Kind.SECRET and "rotation" in world.status.get("certificates", {}):
+        rewrites = rewrites and call.name.endswith("-ca") and world.record.in_place is not None
     require(world, not rewrites, f"R4: rewrites what applications depend on: {call}")
     match call.verb, call.kind:
         case Verb.DELETE, Kind.CLAIM:

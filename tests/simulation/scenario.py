@@ -45,6 +45,7 @@ class Scenario:
 
     The scenario is disturbed only after `disturbed_after` of its events: other scenarios cover the time before. It has
     ended when nothing has changed for `settle_time`, which must be longer than any timeout that it waits for.
+    `always` is checked after every tick.
     """
 
     name: str
@@ -54,3 +55,4 @@ class Scenario:
     before: Callable[[World], None] = nothing
     disturbed_after: int = 0
     settle_time: timedelta = timedelta()
+    always: Callable[[World], None] = nothing

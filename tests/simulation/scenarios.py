@@ -11,11 +11,13 @@ from tests.simulation import (
     injections,
     maintenance,
     membership,
+    own_certificates,
     platforms,
     pruning,
     restores,
     rollbacks,
     rollouts,
+    rotations,
     users,
     volume_changes,
 )
@@ -51,6 +53,8 @@ ALL = (
     *injections.ALL,
     *rollbacks.ALL,
     *rollouts.ALL,
+    *rotations.ALL,
+    *own_certificates.ALL,
     *users.ALL,
     *volume_changes.ALL,
 )

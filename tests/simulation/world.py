@@ -36,6 +36,7 @@ from tests.simulation import (
     restore_invariants,
     rollback_invariants,
 )
+from tests.simulation.certificates import Handshakes
 from tests.simulation.changes import Change
 from tests.simulation.controllers import collect_garbage, expand_volumes, release_claims, take_backups
 from tests.simulation.etcd import Etcd
@@ -304,6 +305,7 @@ class World:
             clock=lambda: self.server.now,
             timer=(self.server.now - START).total_seconds,
             entropy=entropy,
+            shake_hands=Handshakes(fate.past or self.etcd, self.unreachable),
             _backoff=deepcopy(self.operator._backoff),  # noqa: SLF001 - a copy of the world has its own
             _status=deepcopy(self.operator._status),  # noqa: SLF001
             _backups=replace(self.operator._backups),  # noqa: SLF001
@@ -393,6 +395,7 @@ class World:
         take_backups(self.server, self.etcd)
         self._write_next_key()
         restore_invariants.check_always(self)
+        self.scenario.always(self)
         self.history = invariants.check_always(self)
 
     def _write_next_key(self) -> None:

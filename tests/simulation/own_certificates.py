@@ -1,0 +1,149 @@
+"""Scenarios with a user's CA or server certificate, in Secrets as cert-manager writes them."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import BlockReason
+from etcd_operator.resources.kinds import Kind
+from tests.simulation import events, lockouts, outcomes, triggers
+from tests.simulation.invariants import require
+from tests.simulation.kubernetes import secret_data
+from tests.simulation.rotations import CONFIRM, application_starts, is_over, rotation, scenario
+from tests.simulation.scenario import NAME, NAMESPACE, Event
+from tests.simulation.world import START
+from tests.unit.pki.certificates import foreign
+
+if TYPE_CHECKING:
+    from tests.simulation.world import World
+
+EARLIER = START - timedelta(days=1)
+ROOT, OTHER_ROOT = foreign("root", now=EARLIER), foreign("other root", now=EARLIER)
+TEAM = foreign("team", by=ROOT, now=EARLIER, days=1000)
+RENEWED_TEAM = foreign("team", by=ROOT, key_of=TEAM, now=START, days=2000)
+NEW_TEAM = foreign("team", by=ROOT, now=START)
+_NAMES = [f"{NAME}.{NAMESPACE}.svc"]
+SERVER = foreign("etcd", by=ROOT, dns=_NAMES, now=EARLIER)
+RENEWED_SERVER, OTHER_SERVER = (foreign("etcd", by=root, dns=_NAMES, now=START) for root in (ROOT, OTHER_ROOT))
+
+OWN_CA, OWN_SERVER = {"tls": {"clientCASecretName": "own"}}, {"tls": {"serverSecretName": "own"}}
+SERVES = triggers.receives_traffic(3)
+
+
+def _write(pair, root=ROOT):
+    def do(world: World) -> None:
+        data = lockouts.encoded({"tls.crt": pair.certificate, "tls.key": pair.key, "ca.crt": root.certificate})
+        lockouts.forget(world, "own", place=NAMESPACE)
+        world.server.create(
+            Kind.SECRET, NAMESPACE, {"metadata": {"name": "own"}, "type": "kubernetes.io/tls", "data": data}
+        )
+
+    return do
+
+
+def _issued(pair, root=ROOT, *, when=triggers.settled) -> Event:
+    return Event("the user's Secret is written", when, _write(pair, root))
+
+
+def _uses(*, ca=None, server=None, root=None, end=None):
+    """Return a check: members trust only `ca` and serve `server`, and applications trust only `root`."""
+
+    def check(world: World) -> None:
+        (end or outcomes.healthy(3))(world)
+        require(world, not rotation(world), f"the rotation is at {rotation(world)}")
+        generated = secret_data(world.server, NAMESPACE, f"{NAME}-client-ca")["tls.crt"]
+        bundle = secret_data(world.server, NAMESPACE, f"{NAME}-client")["ca.crt"]
+        require(world, bundle == (root.certificate if root else generated), "applications trust other CAs")
+        for one in world.etcd.processes.values():
+            require(world, one.client_trust == (ca.certificate if ca else generated), f"{one.member} trusts other CAs")
+            served = secret_data(world.server, NAMESPACE, one.member)["server.crt"]
+            require(world, server is None or served == server.certificate, f"{one.member} has another certificate")
+
+    return check
+
+
+def _without_restart(world: World) -> None:
+    outcomes.healthy(3)(world)
+    outcomes.same_pods(world)
+
+
+def _rejected(world: World) -> None:
+    outcomes.blocked(BlockReason.TLS_SECRET_UNUSABLE)(world)
+    outcomes.serves(world)
+
+
+def _set(change) -> tuple[Event, ...]:
+    return _STARTS, events.change("spec.tls changes", change, when=triggers.settled), CONFIRM
+
+
+_STARTS = Event("an application starts", SERVES, application_starts)
+
+ALL = (
+    scenario(
+        "a new cluster waits for its own CA",
+        _uses(ca=TEAM, root=ROOT, end=_without_restart),
+        _issued(TEAM),
+        change=OWN_CA,
+        disturbed=1,
+    ),
+    scenario("a cluster changes to its own CA", _uses(ca=TEAM, root=ROOT), *_set(OWN_CA), before=_write(TEAM)),
+    scenario(
+        "a cluster goes back to a generated CA",
+        _uses(),
+        *_set({"tls": {"clientCASecretName": None}}),
+        change=OWN_CA,
+        before=_write(TEAM),
+    ),
+    scenario(
+        "its own CA is renewed",
+        _uses(ca=RENEWED_TEAM, root=ROOT),
+        *(_STARTS, _issued(RENEWED_TEAM)),
+        change=OWN_CA,
+        before=_write(TEAM),
+        disturbed=2,
+    ),
+    scenario(
+        "its own CA gets a new key, and is then put back",
+        _uses(ca=NEW_TEAM, root=ROOT, end=_rejected),
+        *(_STARTS, _issued(NEW_TEAM), CONFIRM, _issued(TEAM, when=is_over)),
+        change=OWN_CA,
+        before=_write(TEAM),
+    ),
+    scenario(
+        "a member is replaced while its own CA is gone",
+        _uses(ca=TEAM, root=ROOT, end=_rejected),
+        events.delete(Kind.SECRET, events.fixed("own"), when=SERVES),
+        events.claims_lost(1, when=triggers.settled),
+        change=OWN_CA,
+        before=_write(TEAM),
+    ),
+    scenario(
+        "a cluster changes to its own server certificate",
+        _uses(server=SERVER, root=ROOT),
+        *_set(OWN_SERVER),
+        before=_write(SERVER),
+        disturbed=2,
+    ),
+    scenario(
+        "its own server certificate is renewed",
+        _uses(server=RENEWED_SERVER, root=ROOT, end=_without_restart),
+        *(_STARTS, _issued(RENEWED_SERVER)),
+        change=OWN_SERVER,
+        before=_write(SERVER),
+    ),
+    scenario(
+        "its own server certificate gets another root",
+        _uses(server=OTHER_SERVER, root=OTHER_ROOT, end=_without_restart),
+        *(_STARTS, _issued(OTHER_SERVER, OTHER_ROOT), CONFIRM),
+        change=OWN_SERVER,
+        before=_write(SERVER),
+    ),
+    scenario(
+        "a cluster goes back to issued server certificates",
+        _uses(end=_without_restart),
+        *_set({"tls": {"serverSecretName": None}}),
+        change=OWN_SERVER,
+        before=_write(SERVER),
+    ),
+)
