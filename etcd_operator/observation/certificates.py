@@ -59,6 +59,11 @@ class KeySet:
         return (self.server or self.ca).anchor
 
     @property
+    def expires_at(self) -> datetime:
+        """When the CA or the server certificate expires."""
+        return min(self.ca.expires_at, (self.server or self.ca).expires_at)
+
+    @property
     def ca_id(self) -> tuple[str, str]:
         """Identifies the CA and its root. A renewal doesn't change it."""
         return pki.key_id(self.ca.certificate), pki.key_id(self.ca.anchor)

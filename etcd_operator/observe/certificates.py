@@ -102,6 +102,8 @@ async def _handshakes(shake: ShakeHands, observed: Observation, ip: str, role: s
         leaf = pki.issue(signer.pair, pki.Profile.CLIENT, common_name="", names=(), fresh=pki.fresh(), now=observed.at)
         return await shake(ip, PEER_PORT if role == PEER else CLIENT_PORT, leaf.certificate, leaf.key, within=DEADLINE)
 
+    if ca.keys.ca.expires_at <= observed.at:
+        return Handshakes(failure="the new CA has expired")
     old = ca.rotation.old if ca.rotation is not None and ca.stage is RotationStage.RETIRING else ca.keys
     verifies = role == PEER or observed.cluster.spec.tls.client is ClientTLS.MUTUAL
     is_retired = verifies and old.ca_id[0] != ca.keys.ca_id[0] and observed.at < old.ca.expires_at

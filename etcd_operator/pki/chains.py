@@ -1,12 +1,14 @@
 """Reads bundles, and verifies the chains of CAs and server certificates that users provide. Pure."""
 
 import hashlib
+from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import datetime
 from functools import lru_cache
 
 from cryptography import x509
-from cryptography.exceptions import InvalidSignature
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from cryptography.x509 import verification
 from cryptography.x509.oid import ExtendedKeyUsageOID, ExtensionOID
@@ -15,6 +17,7 @@ from etcd_operator.pki.check import ca_problem
 from etcd_operator.pki.issue import Fresh, KeyPair, Profile, issue, private_key
 
 _CACHE = 1024
+_RSA_BITS, _CURVES = 2048, ("secp256r1", "secp384r1")
 _TRIAL_NAME = "trial.invalid"
 _TRIAL = Fresh(ec.derive_private_key(1, ec.SECP256R1()), serial=1)
 """For a certificate that only tests a chain, and never leaves this module."""
@@ -25,7 +28,7 @@ def certificates(pem: bytes) -> tuple[bytes, ...]:
     """Return the certificates of a bundle, each in the same notation; none if it can't be read."""
     try:
         return tuple(each.public_bytes(Encoding.PEM) for each in x509.load_pem_x509_certificates(pem))
-    except ValueError:
+    except (ValueError, x509.InvalidVersion):
         return ()
 
 
@@ -37,6 +40,21 @@ def key_id(certificate: bytes) -> str:
     return hashlib.sha256(key + parsed.subject.public_bytes()).hexdigest()
 
 
+@contextmanager
+def _readable() -> Iterator[None]:
+    """Raise ValueError for all malformed certificates, so that none ends a reconcile."""
+    try:
+        yield
+    except (
+        x509.InvalidVersion,
+        x509.DuplicateExtension,
+        x509.UnsupportedGeneralNameType,
+        UnsupportedAlgorithm,
+    ) as error:
+        raise ValueError(f"it cannot be read: {error}") from error
+
+
+@_readable()
 def verified_ca(ca: KeyPair, roots: bytes, *, now: datetime) -> tuple[KeyPair, bytes]:
     """Return the CA with its intermediates, and its root. Raises ValueError with a clause for messages.
 
@@ -46,6 +64,7 @@ def verified_ca(ca: KeyPair, roots: bytes, *, now: datetime) -> tuple[KeyPair, b
         raise ValueError(problem)
     own = x509.load_pem_x509_certificate(ca.certificate)
     _require_valid(own, now)
+    _require_usual_key(ca)
     trial = issue(ca, Profile.SERVER, common_name=_TRIAL_NAME, names=(_TRIAL_NAME,), fresh=_TRIAL, now=now)
     for each in x509.load_pem_x509_certificates(ca.certificate):
         _require_no_name_constraints(each)
@@ -57,6 +76,7 @@ def verified_ca(ca: KeyPair, roots: bytes, *, now: datetime) -> tuple[KeyPair, b
     return KeyPair(_pem(path[:-1] or path), ca.key), _pem(path[-1:])
 
 
+@_readable()
 def verified_server(server: KeyPair, roots: bytes, *, name: str, now: datetime) -> tuple[KeyPair, bytes]:
     """Return a certificate for `name` with its intermediates, and its root. Raises ValueError as `verified_ca`."""
     try:
@@ -66,6 +86,7 @@ def verified_server(server: KeyPair, roots: bytes, *, name: str, now: datetime) 
     if key.public_key() != own.public_key():
         raise ValueError("its key belongs to another certificate")
     _require_valid(own, now)
+    _require_usual_key(server)
     names = (each.value for each in own.extensions if isinstance(each.value, x509.SubjectAlternativeName))
     if not any(name in each.get_values_for_type(x509.DNSName) for each in names):
         raise ValueError(f"its DNS names don't include {name}")
@@ -106,6 +127,12 @@ def _require_valid(certificate: x509.Certificate, now: datetime) -> None:
         raise ValueError(f"it isn't valid before {certificate.not_valid_before_utc.isoformat()}")
     if now >= certificate.not_valid_after_utc:
         raise ValueError(f"it expired at {certificate.not_valid_after_utc.isoformat()}")
+
+
+def _require_usual_key(pair: KeyPair) -> None:
+    key = private_key(pair.key)
+    if not (key.key_size >= _RSA_BITS if isinstance(key, rsa.RSAPrivateKey) else key.curve.name in _CURVES):
+        raise ValueError(f"its key must be ECDSA with P-256 or P-384, or RSA with at least {_RSA_BITS} bits")
 
 
 def _require_usage(certificate: x509.Certificate, usage: x509.ObjectIdentifier, words: str) -> None:

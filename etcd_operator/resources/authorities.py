@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation.certificates import Authority
 
 UNCONFIRMED_BEFORE_EXPIRY = timedelta(days=7)
-"""So long before the old CA expires, a rotation goes on without confirmation: it would soon lock out all clients."""
+"""So long before a CA expires, a rotation goes on without confirmation: it would soon lock out all clients."""
 
 STATUS_FIELDS = {PEER: "peerCA", CLIENT: "clientCA"}
 """The fields of `status.certificates`."""
@@ -101,8 +101,12 @@ def _outdated(observed: Observation, role: str, ca: Authority) -> str | None:
 
 
 def confirmation_ends_at(ca: Authority) -> datetime | None:
-    """Return when the rotation goes on without confirmation; None without a rotation."""
-    return ca.old_expires_at and ca.old_expires_at - UNCONFIRMED_BEFORE_EXPIRY
+    """Return when the rotation goes on without confirmation; None without a rotation.
+
+    A user's new CA may expire first. It already signs the operator's certificate, and its successor has to wait.
+    """
+    end = ca.old_expires_at
+    return end and min(end, ca.keys.ca.expires_at) - UNCONFIRMED_BEFORE_EXPIRY
 
 
 def awaits_confirmation(observed: Observation, cas: Authorities) -> bool:

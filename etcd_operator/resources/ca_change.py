@@ -60,7 +60,7 @@ def changed_ca(name: str, ca: Authority, change: Change, *, fresh: pki.Fresh, no
         case Start():
             subject = f"{name[:_LONGEST_NAME]}-{fresh.serial % 16**8:08x}"
             keys = KeySet(change.ca or Credential(pki.new_ca(subject, fresh=fresh, now=now)), change.server)
-            rotation = Rotation(ca.keys, RotationStage.TRUSTING, now)
+            rotation = Rotation(ca.in_use(pki.Profile.SERVER), RotationStage.TRUSTING, now)
             gateway = ca.gateway or change.server is not None
             new = replace(ca, keys=keys, rotation=rotation, request=change.request, gateway=gateway)
         case Move(stage):

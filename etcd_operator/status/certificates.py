@@ -98,15 +98,16 @@ def certificate_warnings(observed: Observation) -> dict[WarningReason, str | Non
 
 def _expiring(observed: Observation, cas: Authorities) -> Iterator[str]:
     for name, ca in cas.usable.items():
-        keys = ca.in_use(pki.Profile.SERVER)
-        for found in filter(None, (keys.ca, keys.server)):
+        used = {each.ca: "a CA" for each in ca.trusted} | {
+            each.server: "a server certificate" for each in ca.trusted if each.server is not None
+        }
+        for found, what in used.items():
             first, last = pki.validity(found.certificate)
             if observed.at < found.expires_at - min(WARN_BEFORE, (last - first) / 4):
                 continue
             advice = (
                 f"renew Secret {found.source}" if found.source else f"find out why it isn't renewed, or set {ROTATE_CA}"
             )
-            what = "the CA" if found is keys.ca else "the server certificate"
             yield (
                 f"{what} in Secret {name} is valid until {timestamp(found.expires_at)}: "
                 f"{'complete the rotation' if ca.rotation else advice}"

@@ -59,7 +59,7 @@ def _without_proof(state: ClusterState, name: str, ca: Authority) -> ChangeCA | 
     has_expired = ca.old_expires_at is not None and ca.old_expires_at <= now
     if has_expired and ca.stage is not None and ca.stage.number < Stage.SWITCHING.number:
         return _step(state, name, Move(Stage.SWITCHING), "the old certificate has expired, so the new one replaces it")
-    if ca.rotation is None and (start := _start(state, name, ca)) and _may_start(state):
+    if (start := _start(state, name, ca)) and _may_start(state) and _is_free(state, ca, start):
         return _step(state, name, start, "starting a rotation")
     if not ca.keys.ca.source and pki.renew_at(ca.keys.ca.certificate) <= now < ca.keys.ca.expires_at:
         return _step(state, name, Renew(), "renewing the CA with the same key")
@@ -69,6 +69,12 @@ def _without_proof(state: ClusterState, name: str, ca: Authority) -> ChangeCA | 
 def _may_start(state: ClusterState) -> bool:
     """Return whether no restore runs, and no CA is gone or damaged. An expired one can only be replaced this way."""
     return not is_restoring(state) and unusable_cas(state).keys() <= state.cas.intact.keys()
+
+
+def _is_free(state: ClusterState, ca: Authority, start: Start) -> bool:
+    """Return whether no rotation is under way, or `start` takes only expired keys away from one that can't end."""
+    now = state.observed.at
+    return ca.rotation is None or ca.keys.ca.expires_at <= now or (ca.keys.expires_at <= now and start.ca == ca.keys.ca)
 
 
 def _start(state: ClusterState, name: str, ca: Authority) -> Start | None:
@@ -94,6 +100,8 @@ def _next_stage(state: ClusterState) -> Plan | None:
     if refreshes := tuple(_refreshes(state)):
         return _plan(state, refreshes)
     missing = [*(f"Secret {name} to be updated" for name in outdated_client_secrets(state)), *missing_proofs(state)]
+    expired = (name for name, ca in state.cas.intact.items() if ca.keys.expires_at <= state.observed.at)
+    missing += [f"a successor of the expired certificate in Secret {name}" for name in expired]
     if missing:
         words = f"the rotation waits for {'; for '.join(missing)}"
         return Plan(Action.UPDATE_CAS, words, state.record, requeue_after=2 * REQUEUE_SOON)

@@ -15,7 +15,7 @@ from etcd_operator.observe.certificates import with_certificates
 from etcd_operator.resources.kinds import Kind
 from tests.builders import MEMBERS, NOW, Stage, a_spec, an_observation, having
 from tests.unit.pki.certificates import foreign
-from tests.unit.plan.rotating import CLIENT_CA, PEER_CA, asked, in_stage
+from tests.unit.plan.rotating import CLIENT_CA, PEER_CA, asked, in_stage, offering
 
 A = MEMBERS[0]
 STABLE = an_observation(Stage.STABLE)
@@ -92,6 +92,12 @@ async def test_the_last_stage_tries_both_cas_at_both_ports(has_restarted):
     found = (await read(RETIRING, shake)).handshakes
     assert len(found) == 6
     assert {(each.accepts_new, each.accepts_old) for each in found.values()} == {(True, not has_restarted)}
+
+
+async def test_an_expired_new_ca_does_not_end_the_reconcile():
+    rotating = in_stage(1, offering(STABLE, ca=foreign("team", by=ROOT, days=90), root=ROOT))
+    found = await read(replace(rotating, at=NOW + timedelta(days=100)))
+    assert found.handshakes[A, CLIENT_CA].failure == "the new CA has expired"
 
 
 async def test_a_failed_handshake_proves_nothing():

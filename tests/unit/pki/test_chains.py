@@ -1,7 +1,11 @@
 """CAs and server certificates of other issuers, renewed CAs, and certificates without a common name."""
 
+import ssl
+
 import pytest
 from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from etcd_operator import pki
@@ -96,3 +100,19 @@ def test_a_ca_whose_certificates_clients_would_reject_is_refused(pair, roots, wo
 def test_a_server_certificate_that_clients_would_reject_is_refused(pair, words):
     with pytest.raises(ValueError, match=words):
         pki.verified_server(pair, ROOT.certificate, name=NAME, now=NOW)
+
+
+def test_a_key_that_not_all_clients_support_is_refused():
+    key = ec.generate_private_key(ec.SECP256K1()).private_bytes(
+        serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+    )
+    server = foreign("etcd", by=ROOT, dns=[NAME], key_of=pki.KeyPair(b"", key))
+    with pytest.raises(ValueError, match="P-256 or P-384"):
+        pki.verified_server(server, ROOT.certificate, name=NAME, now=NOW)
+
+
+def test_a_certificate_with_an_invalid_version_is_refused():
+    der = x509.load_pem_x509_certificate(ROOT.certificate).public_bytes(serialization.Encoding.DER)
+    pem = ssl.DER_cert_to_PEM_cert(der.replace(bytes.fromhex("a003020102"), bytes.fromhex("a003020107"), 1))
+    with pytest.raises(ValueError, match="cannot be read"):
+        pki.verified_ca(pki.KeyPair(pem.encode(), ROOT.key), b"", now=NOW)

@@ -1,6 +1,6 @@
 """Builds clusters in the stages of a rotation, by running the real steps on their Secrets."""
 
-import asyncio
+from contextlib import suppress
 from dataclasses import replace
 
 from etcd_operator import pki
@@ -42,7 +42,8 @@ def ran(observed, *kinds):
     kube = _Secrets(observed)
     for step in decide(observed).steps:
         if isinstance(step, kinds):
-            asyncio.run(Executor(kube, None, observed).execute(step))
+            with suppress(StopIteration):  # nothing waits, so this needs no event loop
+                Executor(kube, None, observed).execute(step).send(None)
     return kube.observed
 
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from cryptography import x509
 
-from etcd_operator.api.certificates import RotationStage
+from etcd_operator.api.certificates import RETIRE_CA, RotationStage
 from etcd_operator.api.network import ServiceSettings
 from etcd_operator.resources.ca_change import Copy, Start
 from etcd_operator.resources.kinds import Kind
@@ -23,6 +23,7 @@ from tests.unit.plan.rotating import (
     in_stage,
     offering,
     seen,
+    settled,
     written,
 )
 
@@ -119,6 +120,23 @@ def test_a_server_certificate_of_another_root_is_not_copied_at_once():
     observed = written(changed(offering(WITH_SERVER, server=other, root=OTHER_ROOT)))
     assert observed.secrets[A].data["server.crt"] == SERVER.certificate
     assert observed.secrets[CLIENT].data["ca.crt"] == OTHER_ROOT.certificate + ROOT.certificate
+
+
+def test_a_rotation_goes_on_unconfirmed_before_the_new_ca_expires():
+    waiting = asked(in_stage(3, offering(STABLE, ca=TEAM, root=ROOT)), RETIRE_CA, "")
+    assert certificates(waiting)["rotation"]["confirmBy"] == "2027-02-12T12:00:00Z"
+    assert "complete the rotation" in certificate_warnings(replace(waiting, at=NOW + 70 * DAY))["CAExpiring"]
+
+
+@pytest.mark.parametrize(("part", "old", "names"), [("ca", TEAM, ()), ("server", SERVER, ["orders.shop.svc"])])
+def test_a_rotation_to_an_expired_certificate_does_not_go_on_and_can_be_replaced(part, old, names):
+    waiting = in_stage(1, offering(STABLE, root=ROOT, **{part: old}))
+    successor = {part: foreign("next", by=OTHER_ROOT, dns=names)}
+    assert not isinstance(ca_changes(offering(waiting, root=OTHER_ROOT, **successor)).get(CLIENT_CA), Start)
+    expired = settled(replace(waiting, at=NOW + 100 * DAY))
+    assert ca_changes(expired) == {}
+    replaced = ca_of(changed(offering(expired, root=OTHER_ROOT, **successor)))
+    assert (replaced.keys.anchor, replaced.rotation.old) == (OTHER_ROOT.certificate, ca_of(STABLE).keys)
 
 
 def names(observed):

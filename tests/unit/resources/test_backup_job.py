@@ -27,9 +27,12 @@ FULL = {
 SCHEDULED = replace(a_backup("orders-20261217-0600"), slot=NOW)
 
 
-def job(store: Json = FULL, *, scheduled: bool = True, test: bool = True, tls: str = "Mutual", **settings: Any) -> Json:
+def job(
+    store: Json = FULL, *, scheduled: bool = True, test: bool = True, tls: str = "Mutual", status=None, **settings: Any
+) -> Json:
     """Return the Job of a backup. `settings` are those of spec.backup."""
     cluster = with_spec(an_observation(Stage.STABLE), backup=backup_settings(**settings), tls={"client": tls}).cluster
+    cluster = replace(cluster, status=status or {})
     assert cluster.spec.backup is not None
     observed = BackupObservation(
         backup=SCHEDULED if scheduled else a_backup("before-migration"),
@@ -124,3 +127,9 @@ def test_the_job_protects_and_checks_the_backups_of_earlier_clusters():
     assert {"--replaces=a1", "--inherit"} <= set(scheduled["save"]["args"])
     assert ["--unique-name" in each["save"]["args"] for each in (scheduled, manual)] == [False, True]
     assert "--audit=before-migration" in manual["prune"]["args"]
+
+
+def test_the_job_verifies_the_name_of_the_service_only_if_members_share_a_certificate():
+    shared = job(status={"certificates": {"serverName": "orders.shop.svc"}})
+    assert "--server-name=orders.shop.svc" in pod(shared)["initContainers"][0]["args"]
+    assert "--server-name" not in str(job())
