@@ -18,6 +18,7 @@ from tests.simulation import (
     restores,
     rollbacks,
     rollouts,
+    rotations,
     storage,
     triggers,
     volume_changes,
@@ -153,6 +154,7 @@ ALL: dict[str, tuple[Scenario, tuple[Event, ...]]] = {
         (restores.OLD_STATUS, _OLD_STATUSES),
         *in_place_accidents.ALL,
         *rollbacks.AT_EVERY_MOMENT,
+        rotations.AT_EVERY_MOMENT,
         *maintenance.AT_EVERY_MOMENT,
         (
             SCALE_UP,

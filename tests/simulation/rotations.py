@@ -11,10 +11,11 @@ from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
 from etcd_operator.api.certificates import RotationStage as Stage
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources.kinds import Kind
-from tests.simulation import events, in_place, lockouts, outcomes, triggers
+from tests.simulation import events, in_place, lockouts, membership, outcomes, triggers
 from tests.simulation import restore_requests as requests
 from tests.simulation.invariants import require
 from tests.simulation.kubernetes import secret_data
+from tests.simulation.nodes import Nodes
 from tests.simulation.scenario import NAME, NAMESPACE, Event, Scenario, nothing, spec
 
 if TYPE_CHECKING:
@@ -303,6 +304,29 @@ RENEWED = (
         replace(rotate(when=triggers.settled), says="new CAs are requested"),
         _RESUME,
         always=nothing,
+    ),
+)
+
+
+def _is_rotating(world: World) -> bool:
+    return bool(rotation(world))
+
+
+AT_EVERY_MOMENT = (
+    scenario(
+        "a rotation of the CAs",
+        rotated(end=outcomes.best_possible),
+        *(ROTATE, CONFIRM),
+        change={"recovery": {"replaceAfter": "60s"}},
+        settle_time=membership.SETTLE_TIME,
+    ),
+    (
+        events.restart_containers(0, 1, 2, when=_is_rotating),
+        events.delete_pods(0, when=_is_rotating),
+        events.delete_with_claims(0, when=_is_rotating),
+        events.on_node_of(0, "is off", Nodes.power_off, when=_is_rotating),
+        events.delete(Kind.SECRET, events.member(0), when=_is_rotating),
+        membership.resized(5, when=_is_rotating),
     ),
 )
 
