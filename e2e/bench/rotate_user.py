@@ -26,7 +26,7 @@ def _measure(bench: Bench) -> Result:
                     user.rotate(f"{number}.{turn}")
                 seconds = (time.monotonic() - began) / ROTATIONS
             history = writer.history()
-            runs.append({"seconds": round(seconds, 2), "failed_writes": history.failed})
+            runs.append({"seconds": round(seconds, 2), "failed_writes": history.failed()})
             bench.console.print(f"run {number}: {runs[-1]} {history.failures(since=began)}", markup=False)
         bench.kube.delete(Kind.USER, NAMESPACE, user.name)
     failed = sum(run["failed_writes"] for run in runs) / len(runs) / ROTATIONS

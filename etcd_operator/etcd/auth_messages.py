@@ -43,5 +43,5 @@ def permission_of(found: rpc_pb2.Permission) -> auth.Permission:
 
 
 def names_of(reply: rpc_pb2.AuthNamesResponse) -> tuple[str, ...]:
-    """Return the names of users or roles as text."""
-    return tuple(name.decode(errors="backslashreplace") for name in reply.names)
+    """Return the names of users or roles as text. One that isn't UTF-8 can't be used in a request."""
+    return tuple(name.decode(errors="replace") for name in reply.names)

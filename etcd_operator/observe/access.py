@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
@@ -17,14 +18,16 @@ from etcd_operator.observe import parse
 from etcd_operator.observe.etcd import DEADLINE
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CLUSTER_UID, USER
-from etcd_operator.resources.users import ROLE_PREFIX, role_of, user_of
+from etcd_operator.resources.users import ROLE_PREFIX, role_of, secret_of, user_of
 
 if TYPE_CHECKING:
     from datetime import datetime
 
     from etcd_operator.etcd.client import Endpoint, EtcdClient
     from etcd_operator.kube.port import Json, Kube
-    from etcd_operator.observation import Cluster, Observation
+    from etcd_operator.observation import Cluster, Observation, Secret
+
+_CLIENT = re.compile(r"[a-z0-9-]+-client")
 
 FRESH = timedelta(seconds=30)
 """How long etcd's users count as unchanged. Asking costs an entry in its log."""
@@ -44,7 +47,9 @@ class Access:
             policies = await _policies(kube, cluster)
             observed = replace(observed, policies=policies, operator_namespace=self.operator_namespace)
         if _has_users(observed):
-            observed = replace(observed, users=await _users(kube, cluster), auth=await self._auth(etcd, observed))
+            users = await _users(kube, cluster)
+            secrets = {**observed.secrets, **await _unlabelled(kube, observed, users)}
+            observed = replace(observed, users=users, secrets=secrets, auth=await self._auth(etcd, observed))
         return observed
 
     def expire(self) -> None:
@@ -94,6 +99,17 @@ async def _users(kube: Kube, cluster: Cluster) -> tuple[User, ...] | Unknown:
     return tuple(sorted(users, key=lambda user: user.meta.name))
 
 
+async def _unlabelled(kube: Kube, observed: Observation, users: tuple[User, ...] | Unknown) -> dict[str, Secret]:
+    """Return the Secrets that the list by label lacks. That doesn't prove that they were deleted."""
+    found: dict[str, Secret] = {}
+    for user in () if isinstance(users, Unknown) else users:
+        if (name := secret_of(user.meta.name)) not in observed.secrets:
+            for body in await kube.list(Kind.SECRET, observed.cluster.namespace, fields=f"metadata.name={name}"):
+                secret = parse.secret(body)
+                found[name] = replace(secret, meta=replace(secret.meta, labels={USER: user.meta.name}))
+    return found
+
+
 async def _policies(kube: Kube, cluster: Cluster) -> dict[str, Policy] | Unknown:
     try:
         bodies = await kube.list(Kind.POLICY, cluster.namespace, labels=f"{CLUSTER_UID}={cluster.meta.uid}")
@@ -109,9 +125,9 @@ async def _read_store(etcd: EtcdClient, at: Endpoint, known: AuthStore | None) -
     if known is not None and known.status == status:
         return known
     users, roles = await etcd.users_and_roles(at, within=DEADLINE)
-    own_roles = [role for role in roles if role.startswith(ROLE_PREFIX)]
+    own_roles = [role for role in roles if role.startswith(ROLE_PREFIX) and role.isascii()]
     own_users = [
-        name for name in users if name == ROOT or name.endswith("-client") or role_of(user_of(name) or "") in own_roles
+        name for name in users if name == ROOT or _CLIENT.fullmatch(name) or role_of(user_of(name) or "") in own_roles
     ]
     granted = await asyncio.gather(*(etcd.roles_of(at, name, within=DEADLINE) for name in own_users))
     permissions = await asyncio.gather(*(etcd.permissions_of(at, role, within=DEADLINE) for role in own_roles))

@@ -8,7 +8,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import TYPE_CHECKING, Self
 
@@ -18,7 +18,7 @@ from etcd_operator.api.user import Method
 from etcd_operator.resources.names import SUFFIX_ALPHABET
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
 ROLE_PREFIX = f"{GROUP}/"
 """Roles with this prefix are the operator's. They mark its users, also inside backups."""
@@ -31,6 +31,7 @@ NEXT, PREVIOUS, ROTATED = "next-", "previous-usernames", "rotated"
 
 _SUFFIX_LENGTH = 8
 _USERNAME = re.compile(rf"(.+)-[{SUFFIX_ALPHABET}]{{{_SUFFIX_LENGTH}}}")
+_PASSWORD = re.compile(r"[a-z2-7]{32}")
 _UNTIL = re.compile(r"(\S+) until ([0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}Z)")
 
 
@@ -99,6 +100,14 @@ class Credentials:
         """The users that etcd may have."""
         return frozenset((*(login.username for login in self.logins), *self.previous))
 
+    def without(self, usernames: Collection[str]) -> Self:
+        """Return the credentials without these users."""
+        current, upcoming = (
+            None if each and each.username in usernames else each for each in (self.current, self.upcoming)
+        )
+        previous = {name: until for name, until in self.previous.items() if name not in usernames}
+        return replace(self, current=current, upcoming=upcoming, previous=previous)
+
     @classmethod
     def parse(cls, user: str, data: Mapping[str, bytes]) -> Self:
         """Read the Secret of the EtcdUser `user`. What the operator can't have written for it is left out.
@@ -124,7 +133,10 @@ class Credentials:
 
 def _login(user: str, texts: Mapping[str, str], prefix: str) -> Login | None:
     username, password = texts.get(prefix + USERNAME, ""), texts.get(prefix + PASSWORD)
-    is_own = user_of(username) == user if password is None else username == _username(user, password)
+    if password is None:
+        return Login(username) if user_of(username) == user else None
+    # A password that etcd rejects, such as a long one, would hold up all other users.
+    is_own = _PASSWORD.fullmatch(password) and username == _username(user, password)
     return Login(username, password) if is_own else None
 
 

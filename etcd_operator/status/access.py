@@ -9,13 +9,21 @@ from etcd_operator.api.user import DefaultClient, UserReason
 from etcd_operator.etcd.auth import ROOT, AuthStore
 from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, NEWEST, running_version
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.auth import changes_for, client_user, is_foreign, is_marked, is_settled, unnamed_users
-from etcd_operator.plan.facts.logins import saved_credentials
+from etcd_operator.plan.facts.auth import (
+    changes_for,
+    client_user,
+    deleted_users,
+    is_foreign,
+    is_marked,
+    is_settled,
+    unnamed_users,
+)
+from etcd_operator.plan.facts.logins import has_own_secret, saved_credentials
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.ownership import ROTATE
 from etcd_operator.resources.policies import policy_names
 from etcd_operator.resources.secret import CA_BUNDLE
-from etcd_operator.resources.users import CLIENT_ROLE, role_of, secret_of, user_of
+from etcd_operator.resources.users import CLIENT_ROLE, USERNAME, role_of, secret_of, user_of
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -23,6 +31,9 @@ if TYPE_CHECKING:
 
 OTHERS_LISTED, LONGEST_NAME = 20, 100
 """Whoever may create users in etcd must not be able to fill the status."""
+
+REVOKED_KEPT = 100
+"""How many deleted users an old copy of a Secret can't bring back."""
 
 
 def policies_status(observed: Observation) -> list[str] | None:
@@ -40,30 +51,46 @@ def auth_status(observed: Observation) -> Json | None:
     store, users, cluster = observed.auth, observed.users, observed.cluster
     if users is None:
         return None
-    saved: Json = cluster.status.get("auth", {}) if cluster.record.accepts_clients else {}
+    saved: Json = cluster.status.get("auth", {})
+    revoked = saved.get("revoked", [])
+    if not cluster.record.accepts_clients or cluster.record.rolled_back:
+        saved = {}  # it describes other data
     if not isinstance(store, AuthStore) or isinstance(users, Unknown):
-        return {"synced": False} | {key: value for key, value in saved.items() if key != "removing"}
+        still = [_last_known(observed, entry) for entry in saved.get("users", ())]
+        return _filled({"synced": False, **saved, "users": still, "removing": [], "revoked": revoked})
     unnamed, settled = unnamed_users(observed, store, users), is_settled(observed)
     if cluster.spec.auth is None and not users and settled:
         return None
-    own = {ROOT, *(name for name in store.users if is_marked(store, name) or CLIENT_ROLE in (store.users[name] or ()))}
+    own = {ROOT, *(name for name in store.users if is_marked(store, name))}
+    own |= set() if is_foreign(store, client_user(observed), CLIENT_ROLE) else {client_user(observed)}
     status = {
         "enabled": store.status.enabled,
         "synced": settled or saved.get("synced", False),
         "users": [_user(observed, store, user, waits=user.meta.name in map(user_of, unnamed)) for user in users],
         "removing": list(unnamed),
+        "revoked": list(dict.fromkeys((*revoked, *deleted_users(observed, store, users))))[-REVOKED_KEPT:],
         "otherUsers": [name[:LONGEST_NAME] for name in sorted(store.users.keys() - own)[:OTHERS_LISTED]],
     }
+    return _filled(status)
+
+
+def _filled(status: Json) -> Json:
     return {key: value for key, value in status.items() if value != []}
+
+
+def _last_known(observed: Observation, entry: Json) -> Json:
+    """Return an entry of `users`, which is outdated if the Secret has got another user since."""
+    secret = observed.secrets.get(secret_of(entry["name"]))
+    is_current = secret is not None and secret.data.get(USERNAME) == entry.get("username", "").encode()
+    return entry if is_current or entry["reason"] != UserReason.READY else entry | {"reason": UserReason.PENDING.value}
 
 
 def _user(observed: Observation, store: AuthStore, user: User, *, waits: bool) -> Json:
     """Return how far an EtcdUser is. Its own controller turns that into its status."""
-    name, saved = user.meta.name, saved_credentials(observed, user)
+    name, saved, role = user.meta.name, saved_credentials(observed, user), role_of(user.meta.name)
     entry: Json = {"name": name, "uid": user.meta.uid, "generation": user.generation}
-    if saved is None or any(
-        is_foreign(store, each, role_of(name)) for each in saved.usernames if role_of(name) in store.roles
-    ):
+    is_taken = role in store.roles and any(is_foreign(store, each, role) for each in saved.usernames)
+    if is_taken or not has_own_secret(observed, user):
         return entry | {"reason": UserReason.NAME_CONFLICT.value}
     if saved.current is None:
         return entry | {"reason": UserReason.PENDING.value}

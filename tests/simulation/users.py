@@ -7,7 +7,7 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd import auth
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import ROTATE
-from tests.simulation import events, in_place, outcomes, restore_requests, triggers
+from tests.simulation import events, in_place, outcomes, restore_requests, rollbacks, triggers
 from tests.simulation.auth_invariants import BY_HAND, named_users, secrets_of_users, store_of
 from tests.simulation.auth_store import KEY, AuthCall, common_name
 from tests.simulation.invariants import require
@@ -92,6 +92,10 @@ def _drift(world):
     _etcdctl(world, everything, root, auth.SetEnabled(enabled=False))
 
 
+def _unlabel(world):
+    world.server.patch(Kind.SECRET, NAMESPACE, "shop-etcd-user", {"metadata": {"labels": None}})
+
+
 def _enable_by_hand(world):
     _etcdctl(world, auth.AddUser("root", "secret"), auth.SetRole("root", "root", granted=True))
     _etcdctl(world, auth.SetEnabled(enabled=True))
@@ -170,6 +174,7 @@ ALL = (
         _users(*_BOTH),
         events.delete(Kind.SECRET, events.fixed("shop-etcd-user"), when=_ready),
     ),
+    _scenario("users: a Secret loses its labels", _users(*_BOTH), Event("someone removes them", _ready, _unlabel)),
     _scenario("users: changes by hand are undone", _users(*_BOTH), Event("someone uses etcdctl", _ready, _drift)),
     _scenario(
         "users: EtcdUsers can't be read",
@@ -185,6 +190,15 @@ ALL = (
         _REVOKE,
         Event("another EtcdUser is created", _is_revoked, lambda world: _create(world, "late", "Password")),
         restore_requests.apply(restore_requests.backup, when=_ready),
+        after=4,
+    ),
+    _scenario(
+        "users: a rollback brings back a revoked user",
+        _users("shop", then=outcomes.replaced(0)),
+        rollbacks.copy_volumes(when=lambda world: _ready(world) and triggers.connected_long_enough(world)),
+        _REVOKE,
+        rollbacks.put_back(3, when=lambda world: _is_revoked(world) and rollbacks.has_seen_more(world)),
+        rollbacks.accept(),
         after=4,
     ),
     *(

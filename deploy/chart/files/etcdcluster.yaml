@@ -1360,7 +1360,7 @@ spec:
                   type: object
                   properties:
                     enabled: {type: boolean, description: Whether etcd enforces permissions.}
-                    synced: {type: boolean, description: Whether this cluster's users have ever been as specified.}
+                    synced: {type: boolean, description: "Whether the users have been as specified since the last restore or rollback."}
                     users:
                       description: How far each EtcdUser is. Its own status explains that.
                       type: array
@@ -1376,6 +1376,10 @@ spec:
                           rotated: {type: string}
                     removing:
                       description: Users that the operator is about to delete, because no Secret names them.
+                      type: array
+                      items: {type: string}
+                    revoked:
+                      description: The last 100 users that it has deleted. It never creates them again.
                       type: array
                       items: {type: string}
                     otherUsers:

@@ -6,6 +6,7 @@ it: etcd needs two calls to create a user with a role.
 
 from __future__ import annotations
 
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import BlockReason
@@ -16,7 +17,7 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.logins import saved_credentials, wanted_roles
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.names import Identity
-from etcd_operator.resources.users import CLIENT_ROLE, ROLE_PREFIX, role_of, user_of
+from etcd_operator.resources.users import CLIENT_ROLE, role_of, user_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -36,7 +37,11 @@ def is_foreign(store: AuthStore, username: str, mark: str) -> bool:
     if username not in store.users:
         return False
     roles = store.users[username]
-    return mark not in store.roles or roles is None or (bool(roles) and mark not in roles)
+    if mark not in store.roles or roles is None:
+        return True
+    # Someone may have deleted the mark of a root user. But only the name of the client is one that people choose.
+    others = roles if mark == CLIENT_ROLE else roles - {ROOT}
+    return bool(others) and mark not in roles
 
 
 def client_user(observed: Observation) -> str:
@@ -46,19 +51,20 @@ def client_user(observed: Observation) -> str:
 
 
 def unnamed_users(observed: Observation, store: AuthStore, users: tuple[User, ...]) -> tuple[str, ...]:
-    """Return the operator's users that no Secret names, except those of an EtcdUser with a Secret in its way."""
-    saved = {user.meta.name: saved_credentials(observed, user) for user in users}
-    named = {name for each in saved.values() if each is not None for name in each.usernames}
-    doubtful = {name for name, each in saved.items() if each is None}
-    marked = (name for name in store.users if is_marked(store, name))
-    return tuple(sorted(name for name in marked if name not in named and user_of(name) not in doubtful))
+    """Return the operator's users that no Secret names."""
+    named = {name for user in users for name in saved_credentials(observed, user).usernames}
+    return tuple(sorted(name for name in store.users if is_marked(store, name) and name not in named))
+
+
+def deleted_users(observed: Observation, store: AuthStore, users: tuple[User, ...]) -> tuple[str, ...]:
+    """Return the users to delete now: those that the previous observation has found unnamed, too."""
+    announced = observed.cluster.status.get("auth", {}).get("removing", ())
+    return tuple(name for name in unnamed_users(observed, store, users) if name in announced)
 
 
 def changes_for(observed: Observation, store: AuthStore, user: User) -> tuple[AuthChange, ...]:
     """Return the changes after which the role and the users of an EtcdUser are right."""
     saved, role = saved_credentials(observed, user), role_of(user.meta.name)
-    if saved is None:
-        return ()
     if role not in store.roles:
         # Its users are unknown until the role exists. Someone may have deleted only the role.
         return (auth.AddRole(role),)
@@ -75,6 +81,10 @@ def _permissions(store: AuthStore, user: User) -> Iterator[AuthChange]:
     role = role_of(user.meta.name)
     wanted = {on_prefix(access.prefix, write=access.write) for access in user.spec.permissions}
     present, ranges = store.roles[role] or frozenset(), {each.keys for each in wanted}
+    if twice := [one for one, other in pairwise(sorted(present)) if one.keys == other.keys]:
+        # After grants by hand, etcd may have two for the same keys. A revocation removes both.
+        yield auth.SetPermission(role, twice[0], granted=False)
+        return
     yield from (auth.SetPermission(role, each, granted=True) for each in sorted(wanted - present))
     yield from (auth.SetPermission(role, each, granted=False) for each in sorted(present) if each.keys not in ranges)
 
@@ -108,15 +118,14 @@ def _of_cluster(observed: Observation, store: AuthStore) -> Iterator[AuthChange]
 
 
 def _revocations(observed: Observation, store: AuthStore, users: tuple[User, ...]) -> Iterator[AuthChange]:
-    """Delete users that the status has announced for that, roles without users, and another cluster's client."""
-    announced = observed.cluster.status.get("auth", {}).get("removing", ())
-    yield from (auth.DeleteUser(name) for name in unnamed_users(observed, store, users) if name in announced)
+    """Delete users that no Secret names, roles without users, and another cluster's client."""
+    yield from map(auth.DeleteUser, deleted_users(observed, store, users))
     for name, roles in sorted(store.users.items()):
         if name != client_user(observed) and name.endswith("-client") and CLIENT_ROLE in (roles or ()):
             yield auth.DeleteUser(name)
     used = {CLIENT_ROLE, *(role_of(user.meta.name) for user in users)}
     used |= {role_of(user_of(name) or "") for name in store.users if is_marked(store, name)}
-    yield from (auth.DeleteRole(role) for role in sorted(store.roles.keys() - used) if role.startswith(ROLE_PREFIX))
+    yield from (auth.DeleteRole(role) for role in sorted(store.roles.keys() - used) if store.roles[role] is not None)
 
 
 def pending_changes(observed: Observation, store: AuthStore, users: tuple[User, ...]) -> tuple[AuthChange, ...]:
@@ -153,8 +162,12 @@ def keeps_clients_out(observed: Observation) -> bool:
     """
     if is_settled(observed) or any(pod.receives_traffic for pod in observed.pods.values()):
         return False
-    is_known = isinstance(observed.auth, AuthStore) and not isinstance(observed.users, Unknown)
-    return is_known or not observed.cluster.status.get("auth", {}).get("synced", False)
+    store, settings = observed.auth, observed.cluster.spec.auth
+    if isinstance(store, AuthStore):
+        is_open = settings is not None and settings.enabled and not store.status.enabled
+        if is_open or not isinstance(observed.users, Unknown):
+            return True
+    return not observed.cluster.status.get("auth", {}).get("synced", False)
 
 
 def auth_blockers(observed: Observation) -> Iterator[Blocker]:

@@ -25,12 +25,26 @@ OVERLAP = timedelta(hours=24)
 """How long credentials keep working after their Secret has got new ones."""
 
 
-def saved_credentials(observed: Observation, user: User) -> Credentials | None:
-    """Return what the user's Secret says, which is nothing without one; None if the Secret isn't its own."""
+def has_own_secret(observed: Observation, user: User) -> bool:
+    """Return whether the operator may write the user's Secret: it is the user's, or there is none."""
     secret = observed.secrets.get(secret_of(user.meta.name))
-    if secret is None:
+    return secret is None or (secret.meta.owner == user.meta.uid and not secret.meta.deleting)
+
+
+def saved_credentials(observed: Observation, user: User) -> Credentials:
+    """Return the credentials of a user, except those that were revoked: the Secret may be an old copy.
+
+    A Secret that is about to be deleted has none. One without an owner keeps its users, but none is created for it.
+    """
+    secret = observed.secrets.get(secret_of(user.meta.name))
+    if secret is None or secret.meta.deleting or secret.meta.owner not in {None, user.meta.uid}:
         return Credentials()
-    return Credentials.parse(user.meta.name, secret.data) if secret.meta.owner == user.meta.uid else None
+    revoked = observed.cluster.status.get("auth", {}).get("revoked", ())
+    saved = Credentials.parse(user.meta.name, secret.data).without(revoked)
+    if secret.meta.owner is not None:
+        return saved
+    valid = {name: until for name, until in saved.previous.items() if observed.at < until}
+    return Credentials(previous=valid | {login.username: observed.at + OVERLAP for login in saved.logins})
 
 
 def wanted_roles(user: User) -> frozenset[str]:
@@ -49,14 +63,14 @@ def next_credentials(state: ClusterState) -> Iterator[tuple[User, Credentials]]:
     if ca not in observed.secrets or ca in unusable_cas(state):
         return
     for user in observed.users:
-        if (saved := saved_credentials(observed, user)) is not None:
-            yield user, _advanced(state, user, saved)
+        if has_own_secret(observed, user):
+            yield user, _advanced(state, user, saved_credentials(observed, user))
 
 
 def _advanced(state: ClusterState, user: User, saved: Credentials) -> Credentials:
     now, store = state.observed.at, state.observed.auth
     asked, new = user.meta.annotations.get(ROTATE, ""), new_login(user.meta.name, user.spec.method, state.entropy)
-    previous = {name: until for name, until in saved.previous.items() if now < until}
+    previous = {name: min(until, now + OVERLAP) for name, until in saved.previous.items() if now < until}
     if saved.current is None:
         return Credentials(new, None, previous, asked)
     if saved.upcoming is None:

@@ -18,9 +18,9 @@ from etcd_operator.etcd.auth import (
 from etcd_operator.observation import Unknown
 from etcd_operator.record import Restore, RestorePhase
 from etcd_operator.resources.users import CLIENT_ROLE, Credentials
-from tests.builders import NOW, Stage, a_pod, an_observation, having, rejecting, with_record, with_status
-from tests.unit.plan.decide import block_reasons, decide
-from tests.unit.plan.users import CART, CLIENT, FIRST, OWN, ROLE, SECOND, a_store, changes, with_users
+from tests.builders import NOW, Stage, a_pod, an_observation, deleting, having, rejecting, with_record, with_status
+from tests.unit.plan.decide import block_reasons, decide, secret_step
+from tests.unit.plan.users import CART, CLIENT, FIRST, OWN, ROLE, SECOND, SECRET, a_store, changes, with_users
 
 STABLE = an_observation(Stage.STABLE)
 WITHOUT_CLIENTS = having(
@@ -74,7 +74,7 @@ def test_the_default_client_can_be_removed():
 
 
 @pytest.mark.parametrize("default", ["Root", "None"])
-@pytest.mark.parametrize(("roles", "mark"), [({"reader"}, ...), ({"reader"}, set()), (set(), ...)])
+@pytest.mark.parametrize(("roles", "mark"), [({"reader"}, ...), ({"root"}, set()), (set(), ...)])
 def test_a_client_user_that_was_made_by_hand_is_left_alone(default, roles, mark):
     store = a_store(users={CLIENT: roles}, roles={CLIENT_ROLE: mark})
     assert changes(with_users(store=store, defaultClient=default)) == []
@@ -149,8 +149,33 @@ def test_users_and_roles_that_were_made_by_hand_are_left_alone():
     assert changes(with_users(store=store, saved=Credentials(FIRST, SECOND))) == []
 
 
-def test_nothing_is_revoked_for_a_secret_that_has_another_owner():
-    assert changes(announcing(with_users(owner=None), FIRST.username)) == []
+def test_a_secret_without_an_owner_keeps_only_the_users_that_it_names_and_creates_none():
+    names = FIRST.username, SECOND.username
+    assert changes(announcing(with_users(owner=None, store=REVOKED), *names)) == [DeleteUser(SECOND.username)]
+    assert changes(with_users(owner=None, saved=Credentials(FIRST, SECOND))) == []
+
+
+def test_a_secret_that_is_about_to_be_deleted_names_no_user():
+    secret = with_users().secrets[SECRET]
+    for seen in (with_users(owner="earlier-uid"), having(with_users(), replace(secret, meta=deleting(secret.meta)))):
+        assert changes(announcing(seen, FIRST.username)) == [DeleteUser(FIRST.username)]
+
+
+def test_an_old_copy_of_a_secret_brings_no_revoked_user_back():
+    seen = with_status(with_users(store=a_store(users={FIRST.username: ...})), {"auth": {"revoked": [FIRST.username]}})
+    assert changes(seen) == []
+    assert secret_step(decide(seen), SECRET).wanted.texts["username"] != FIRST.username
+
+
+def test_a_root_user_whose_mark_was_deleted_gets_it_again():
+    assert SetRole(FIRST.username, ROLE, granted=True) in changes(
+        with_users(store=a_store(users={FIRST.username: {"root"}}))
+    )
+
+
+def test_two_permissions_for_the_same_keys_are_revoked():
+    read = on_prefix("/cart/", write=False)
+    assert changes(with_users(store=a_store(roles={ROLE: {OWN, read}}))) == [SetPermission(ROLE, read, granted=False)]
 
 
 def test_nothing_changes_after_a_failed_read():
@@ -169,6 +194,8 @@ def test_a_cluster_that_had_the_right_users_does_not_wait_for_a_failed_read():
     status = {"auth": {"synced": True}}
     assert lets_clients_in(with_status(with_users(WITHOUT_CLIENTS, users=Unknown("forbidden")), status))
     assert not lets_clients_in(with_status(with_users(WITHOUT_CLIENTS, store=REVOKED), status))
+    is_open = with_users(WITHOUT_CLIENTS, store=a_store(enabled=False), users=Unknown("forbidden"))
+    assert not lets_clients_in(with_status(is_open, status))
 
 
 def test_a_restarted_member_does_not_wait_for_users():

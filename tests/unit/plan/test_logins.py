@@ -9,7 +9,7 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.api.user import Method
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.logins import OVERLAP, next_credentials
-from etcd_operator.resources.users import Credentials, Login
+from etcd_operator.resources.users import Credentials, Login, _username
 from tests.builders import IDENTITY, NOW, Stage, an_observation, having, with_data
 from tests.unit.plan.decide import cluster_state, decide, secret_step
 from tests.unit.plan.users import CART, FIRST, ROLE, SECOND, SECRET, a_store, rotated, with_users
@@ -49,6 +49,11 @@ def test_the_previous_user_stays_for_a_day():
     assert wanted(replace(with_users(saved=after), at=NOW + OVERLAP)) == Credentials(SECOND)
 
 
+def test_no_previous_user_stays_for_longer_than_a_day():
+    saved = Credentials(FIRST, None, {SECOND.username: NOW + 1000 * OVERLAP})
+    assert wanted(with_users(saved=saved)).previous == {SECOND.username: NOW + OVERLAP}
+
+
 @pytest.mark.parametrize("user", [rotated(), CART])
 def test_each_value_rotates_once_and_a_removed_one_never(user):
     saved = Credentials(FIRST, rotated="1")
@@ -61,7 +66,15 @@ def test_another_method_is_a_rotation():
     assert (found.current, found.upcoming.password) == (FIRST, None)
 
 
-@pytest.mark.parametrize("login", [Login("root"), Login("shop-bcdfghjk"), Login(FIRST.username, "chosen")])
+@pytest.mark.parametrize(
+    "login",
+    [
+        Login("root"),
+        Login("shop-bcdfghjk"),
+        Login(FIRST.username, "a" * 32),
+        Login(_username("cart", "a" * 80), "a" * 80),
+    ],
+)
 def test_an_edited_secret_gets_new_credentials(login):
     seen = with_users(saved=Credentials(login, None, {"root": NOW + OVERLAP, "shop-bcdfghjk": NOW + OVERLAP}))
     found = wanted(seen)

@@ -7,14 +7,16 @@ import pytest
 from etcd_operator.api.user import Access
 from etcd_operator.controllers.user import UserObservation, user_status
 from etcd_operator.observation import Unknown
+from etcd_operator.record import Rollback
 from etcd_operator.resources.users import CLIENT_ROLE, Credentials
 from etcd_operator.status.access import auth_status
 from etcd_operator.status.health import health
 from etcd_operator.status.warnings import warnings
-from tests.builders import NOW, Stage, an_observation, having, rejecting, reporting, with_data, with_status
+from tests.builders import NOW, Stage, an_observation, having, rejecting, reporting, with_data, with_record, with_status
 from tests.unit.plan.users import CART, CLIENT, FIRST, ROLE, SECOND, SECRET, a_store, rotated, with_users
 
 STABLE = an_observation(Stage.STABLE)
+REVOKED = a_store(users={SECOND.username: {ROLE}})
 
 
 def status_of(observed, user=CART):
@@ -56,6 +58,23 @@ def test_a_failed_read_keeps_what_was_known_but_no_announced_deletion():
     seen = with_status(with_users(store=Unknown("timeout")), {"auth": known})
     assert known["removing"] == [SECOND.username]
     assert auth_status(seen) == {key: value for key, value in known.items() if key != "removing"}
+
+
+def test_a_secret_that_was_replaced_during_a_failed_read_is_not_ready():
+    seen = with_users(store=Unknown("timeout"), saved=Credentials(SECOND))
+    assert status_of(with_status(seen, {"auth": auth_status(with_users())}))["conditions"][0]["reason"] == "Pending"
+
+
+def test_a_rollback_forgets_that_the_users_were_right_but_not_who_was_revoked():
+    seen = with_status(with_users(store=REVOKED), {"auth": {"synced": True, "removing": [SECOND.username]}})
+    seen = with_status(with_users(store=Unknown("no quorum responds")), {"auth": auth_status(seen)})
+    assert auth_status(seen)["synced"]
+    rolled_back = with_record(seen, rollback=Rollback(NOW, 9, 1, ()))
+    assert auth_status(rolled_back) == {"synced": False, "revoked": [SECOND.username]}
+
+
+def test_the_mark_of_the_client_hides_no_other_user():
+    assert auth_status(with_users(store=a_store(users={"x-bcdfghjk": {CLIENT_ROLE}})))["otherUsers"] == ["x-bcdfghjk"]
 
 
 def test_a_prefix_without_a_slash_gets_a_warning():
