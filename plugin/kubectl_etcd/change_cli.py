@@ -126,7 +126,7 @@ def _given(**fields: object) -> dict[str, object]:
 @click.option("--wait", is_flag=True, help="Follow it, and fail if it ends early.")
 @options.timeout
 def defragment(name: str, *, wait: bool, timeout: int) -> None:
-    """Give free space back. Members restart one at a time."""
+    """Give free space back, by restarting members one at a time."""
     kube = connect()
     from kubectl_etcd import maintenance
 
@@ -173,4 +173,20 @@ def ctl(name: str, arguments: tuple[str, ...], *, member: str | None, local: boo
     return etcdctl.run([*line, *arguments])
 
 
-COMMANDS = (backup, restore, defragment, pause, resume, ctl)
+@click.command("rotate-ca", cls=Command)
+@options.name
+@click.option("--confirm", is_flag=True, help="Applications have reloaded their Secret: retire the old CAs.")
+@click.option("--wait", is_flag=True, help="Follow it until it ends, or waits for --confirm.")
+@options.timeout
+def rotate_ca(name: str, *, confirm: bool, wait: bool, timeout: int) -> None:
+    """Replace the CAs, while clients keep working.
+
+    The rotation waits in the middle, until you confirm that applications have reloaded their Secret.
+    """
+    kube = connect()
+    from kubectl_etcd.certificates import rotate
+
+    rotate(kube, name, confirm=confirm, wait=wait, timeout=timeout)
+
+
+COMMANDS = (backup, restore, rotate_ca, defragment, pause, resume, ctl)

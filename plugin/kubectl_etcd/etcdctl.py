@@ -58,7 +58,8 @@ def command(kube: Kube, health: Health, member: str, *, local: bool, stdin: bool
     mode = spec.get("tls", {}).get("client", "Mutual")
     scheme = "http" if mode in {"Disabled", "Off"} else "https"
     users_server = spec.get("tls", {}).get("serverSecretName") or "server" in health.status.get("certificates", {})
-    if local or users_server or spec.get("auth", {}).get("enabled"):
+    authenticates = any(each.get("auth", {}).get("enabled") for each in (spec, health.status))
+    if local or users_server or authenticates:
         program = shutil.which("etcdctl")
         if program is None:
             raise PluginError("etcdctl is not in PATH. For this cluster it must run on your machine: install it")

@@ -21,7 +21,7 @@ _EDIT = ("edit etcd NAME",)
 _CLAIMS = ("get pvc -l etcd-operator.dev/cluster=NAME -L etcd-operator.dev/cluster-id",)
 _COMMANDS = {
     "Paused": ("etcd resume NAME",),
-    "CAUnusable": ("etcd certificates NAME",),
+    **dict.fromkeys(("CAUnusable", "CAExpiring", "CARotationWaiting"), ("etcd certificates NAME",)),
     "Fragmented": ("etcd defragment NAME",),
     "UnmanagedMember": ("etcd ctl NAME -- member list -w table",),
     "VolumeUnavailable": ("describe pvc -l etcd-operator.dev/cluster=NAME",),

@@ -53,7 +53,7 @@ def why(name: str, output: str | None) -> None:
 @click.option("--warnings", is_flag=True, help="Only what went wrong.")
 @options.output
 def events(name: str, *, since: str | None, warnings: bool, output: str | None) -> None:
-    """Show what happened to a cluster, its members, backups and restores."""
+    """Show what has happened, on one timeline."""
     kube = connect()
     from kubectl_etcd.events import show
 
@@ -82,7 +82,7 @@ def what_if(
     everywhere: bool,
     output: str | None,
 ) -> int:
-    """Predict a drain, the loss of a node or zone, or a change of the spec.
+    """Predict a drain, a lost node or zone, or a changed spec.
 
     It changes nothing. The exit code is 3 if a cluster would stop serving, or if the change would not go through.
     """
@@ -148,4 +148,15 @@ def report(name: str, file: str | None) -> None:
     write(kube, name, file)
 
 
-COMMANDS = (status, why, events, what_if, backups, space, report)
+@click.command(cls=Command)
+@options.name
+@options.output
+def certificates(name: str, output: str | None) -> None:
+    """Show when certificates expire, and how far a rotation is."""
+    kube = connect()
+    from kubectl_etcd.certificates import show
+
+    show(kube, name, output)
+
+
+COMMANDS = (status, why, events, what_if, backups, certificates, space, report)

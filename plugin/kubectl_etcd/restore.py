@@ -41,7 +41,7 @@ def show_options(kube: Kube, health: Health, output: str | None) -> None:
     if output:
         document({"phase": health.phase, "options": options, "recovery": plan or None}, output)
         return
-    say(Styled(health.name, BOLD), f" is {health.phase}, with {health.healthy} of {len(health.voters)} voters healthy.")
+    say(Styled(health.name, BOLD), f" is in the phase {health.phase}.")
     if run := health.status.get("inPlace"):
         say(f"  EtcdRestore {run['name']} is {run['phase']}. Another one can begin when it has ended or is deleted.")
     # The operator's numbered ways out name fields of the status. Those without such a field are no restores.

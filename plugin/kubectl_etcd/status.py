@@ -35,7 +35,7 @@ def show_one(kube: Kube, health: Health, output: str | None) -> None:
     wanted = health.cluster["spec"]["version"]
     rows: list[tuple[Part, Part]] = [
         ("Quorum", _quorum(health)),
-        ("Leader", health.leader or "none known"),
+        ("Leader", f"{health.leader}{'' if health.answers else ' (last reported)'}" if health.leader else "none known"),
         ("Version", (", ".join(versions) or "unknown") + ("" if versions == [wanted] else f" (spec: {wanted})")),
         ("Database", _database(health)),
         (
@@ -191,7 +191,7 @@ def _cluster_row(health: Health, now: datetime) -> tuple[Part, ...]:
         clusters.namespace_of(health.cluster),
         health.name,
         _phase(health),
-        f"{health.healthy}/{len(health.voters)}",
+        f"{'?' if health.phase == 'Unknown' else health.healthy}/{len(health.voters)}",
         "-" if health.may_fail is None else str(health.may_fail),
         health.status.get("version", "-"),
         f"{age(tested['time'], now)} ago" if tested else "-",

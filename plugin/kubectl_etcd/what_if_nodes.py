@@ -27,9 +27,8 @@ def selected(nodes: list[Json], names: Sequence[str], zones: Sequence[str]) -> s
     for kind, wanted, known in (("node", names, set(zone_of)), ("zone", zones, set(zone_of.values()) - {""})):
         for name in wanted:
             if name not in known:
-                raise PluginError(
-                    f'there is no {kind} "{name}".{nearest(name, known) or f" No node has the label {ZONE}."}'
-                )
+                hint = nearest(name, known) or (f" No node has the label {ZONE}." if kind == "zone" else "")
+                raise PluginError(f'there is no {kind} "{name}".{hint}')
     return {node for node, zone in zone_of.items() if node in names or zone in zones}
 
 

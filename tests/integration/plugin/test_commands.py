@@ -28,6 +28,8 @@ OLD = "the status may be old"
         ("backup orders --ttl 24h", "created"),
         ("restore orders", "restore orders --from-backup -n"),
         ("defragment orders", "requested"),
+        ("certificates orders", "has no certificates"),
+        ("rotate-ca orders", "requested"),
         ("pause orders", "paused"),
         ("resume orders", "not paused"),
     ],
