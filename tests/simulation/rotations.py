@@ -147,6 +147,20 @@ ROTATED = (
     ),
 )
 
+
+def _creates_user(world: World) -> None:
+    wanted = {"clusterName": NAME, "method": "Password", "permissions": [{"prefix": "/shop/", "access": "Read"}]}
+    world.server.create(Kind.USER, NAMESPACE, {"metadata": {"name": "shop"}, "spec": wanted})
+
+
+WITH_USER = scenario(
+    "the CAs are rotated with authentication and an EtcdUser",
+    rotated(1),
+    *(ROTATE_ONE, CONFIRM),
+    change={"replicas": 1, "auth": {"enabled": True, "defaultClient": "Root"}},
+    before=_creates_user,
+)
+
 LOST = tuple(
     scenario(
         f"a member is lost in the stage {stage}",
@@ -330,4 +344,4 @@ AT_EVERY_MOMENT = (
     ),
 )
 
-ALL = (*ROTATED, *LOST, *HIBERNATED, *WAITING, *RESTORED, *PUT_BACK, *RENEWED)
+ALL = (*ROTATED, WITH_USER, *LOST, *HIBERNATED, *WAITING, *RESTORED, *PUT_BACK, *RENEWED)

@@ -15,11 +15,10 @@ from etcd_operator.observe.certificates import with_certificates
 from etcd_operator.resources.kinds import Kind
 from tests.builders import MEMBERS, NOW, Stage, a_spec, an_observation, having
 from tests.unit.pki.certificates import foreign
-from tests.unit.plan.rotating import CLIENT_CA, PEER_CA, asked, in_stage, offering
+from tests.unit.plan.rotating import CLIENT_CA, PEER_CA, asked, in_stage, offering, stage
 
 A = MEMBERS[0]
 STABLE = an_observation(Stage.STABLE)
-WAITING, RETIRING = in_stage(3), in_stage(5)
 ROOT = foreign("root")
 
 
@@ -74,22 +73,22 @@ async def test_a_users_secret_is_verified(field, found, words):
 
 @pytest.mark.parametrize(
     "observed",
-    [STABLE, asked(WAITING, RETIRE_CA, ""), having(RETIRING, WAITING.pods[A])],
+    [lambda: STABLE, lambda: asked(stage(3), RETIRE_CA, ""), lambda: having(stage(5), stage(3).pods[A])],
     ids=["no rotation", "unconfirmed", "a member has to restart"],
 )
 async def test_there_are_no_handshakes_while_no_stage_can_end(observed):
-    assert (await read(observed)).handshakes == {}
+    assert (await read(observed())).handshakes == {}
 
 
 @pytest.mark.parametrize("has_restarted", [True, False])
 async def test_the_last_stage_tries_both_cas_at_both_ports(has_restarted):
-    ca = {2379: RETIRING.secrets[CLIENT_CA].data, 2380: RETIRING.secrets[PEER_CA].data}
+    ca = {2379: stage(5).secrets[CLIENT_CA].data, 2380: stage(5).secrets[PEER_CA].data}
 
     async def shake(_ip, port, certificate, _key, **_):
         trusted = ca[port]["tls.crt"] + (b"" if has_restarted else ca[port]["previous-tls.crt"])
         return Handshake(b"", pki.is_signed(certificate, by=trusted))
 
-    found = (await read(RETIRING, shake)).handshakes
+    found = (await read(stage(5), shake)).handshakes
     assert len(found) == 6
     assert {(each.accepts_new, each.accepts_old) for each in found.values()} == {(True, not has_restarted)}
 
@@ -101,7 +100,7 @@ async def test_an_expired_new_ca_does_not_end_the_reconcile():
 
 
 async def test_a_failed_handshake_proves_nothing():
-    found = (await read(RETIRING, unreachable)).handshakes[A, PEER_CA]
+    found = (await read(stage(5), unreachable)).handshakes[A, PEER_CA]
     assert (found.accepts_new, found.accepts_old, found.failure) == (None, None, "refused")
 
 
@@ -110,5 +109,5 @@ async def test_a_rotation_waits_for_backups_that_may_have_read_an_earlier_secret
         return {**named(name, creationTimestamp=timestamp(NOW + timedelta(hours=hours))), "status": {"phase": phase}}
 
     backups = [backup("a", "Saving"), backup("b", "Complete"), backup("c", "Waiting"), backup("d", "Saving", 1)]
-    assert (await read(WAITING, unreachable, {Kind.BACKUP: backups})).backups == ("a",)
-    assert (await read(WAITING, unreachable, {Kind.BACKUP: Refused("forbidden")})).backups is None
+    assert (await read(stage(3), unreachable, {Kind.BACKUP: backups})).backups == ("a",)
+    assert (await read(stage(3), unreachable, {Kind.BACKUP: Refused("forbidden")})).backups is None

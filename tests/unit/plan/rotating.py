@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache
 
 from etcd_operator import pki
 from etcd_operator.act.execute import Executor
@@ -102,6 +103,12 @@ def in_stage(number, observed=None):
     for _ in range(number - 1):
         observed = settled(changed(confirmed(observed)))
     return confirmed(observed)
+
+
+@cache
+def stage(number):
+    """Return the usual cluster at the end of this stage. Call it in a test: with a mutant, it may raise."""
+    return in_stage(1) if number == 1 else confirmed(settled(changed(stage(number - 1))))
 
 
 def ca_changes(observed):

@@ -41,13 +41,12 @@ from tests.unit.plan.rotating import (
     restarted,
     seen,
     settled,
+    stage,
     written,
 )
 
 A, CLIENT, DAY = MEMBERS[0], IDENTITY.client_secret, timedelta(days=1)
 STABLE = an_observation(Stage.STABLE)
-STAGES = {number: in_stage(number) for number in range(1, 7)}
-OVER = STAGES[6]
 
 
 def later(observed, days):
@@ -77,7 +76,7 @@ def test_a_cluster_whose_cas_have_never_changed_has_the_same_secrets_and_pods_as
     [(1, 2, False, False), (2, 2, True, False), (3, 2, True, False), (4, 2, True, True), (5, 1, True, True)],
 )
 def test_each_stage_has_its_bundles_and_signers(number, trusted, clients, servers):
-    observed = STAGES[number]
+    observed = stage(number)
     new, new_peer = ca_of(observed).keys.ca, ca_of(observed, PEER_CA).keys.ca
     for secret, key in ((CLIENT, "ca.crt"), (A, "client-ca.crt"), (A, "peer-ca.crt")):
         assert len(pki.certificates(observed.secrets[secret].data[key])) == trusted
@@ -89,15 +88,15 @@ def test_each_stage_has_its_bundles_and_signers(number, trusted, clients, server
 
 
 def test_a_request_is_handled_once_and_leaves_no_old_key():
-    assert steps_of(decide(OVER)) == set()
-    assert OVER.secrets[CLIENT_CA].data.keys() == {"ca.crt", "tls.crt", "tls.key", "state", "generation"}
-    assert OVER.kept_cas[IDENTITY.kept_ca_secret].data == OVER.secrets[CLIENT_CA].data
-    assert ca_changes(asked(OVER, value="")) == {}
-    assert ca_changes(asked(OVER, value="2")) == dict.fromkeys((PEER_CA, CLIENT_CA), Start(None, None, "2"))
+    assert steps_of(decide(stage(6))) == set()
+    assert stage(6).secrets[CLIENT_CA].data.keys() == {"ca.crt", "tls.crt", "tls.key", "state", "generation"}
+    assert stage(6).kept_cas[IDENTITY.kept_ca_secret].data == stage(6).secrets[CLIENT_CA].data
+    assert ca_changes(asked(stage(6), value="")) == {}
+    assert ca_changes(asked(stage(6), value="2")) == dict.fromkeys((PEER_CA, CLIENT_CA), Start(None, None, "2"))
 
 
 def test_another_request_waits_for_the_end_of_the_rotation():
-    assert ca_changes(asked(STAGES[2], value="2"))[CLIENT_CA] == Move(RotationStage.WAITING)
+    assert ca_changes(asked(stage(2), value="2"))[CLIENT_CA] == Move(RotationStage.WAITING)
 
 
 def test_the_request_with_which_a_cluster_is_created_counts_as_handled():
@@ -106,7 +105,7 @@ def test_the_request_with_which_a_cluster_is_created_counts_as_handled():
 
 @pytest.mark.parametrize(("number", "restarts"), [(1, False), (2, False), (3, False), (4, True), (5, False)])
 def test_members_restart_only_when_their_bundles_change(number, restarts):
-    following = written(changed(STAGES[number]))
+    following = written(changed(stage(number)))
     assert bool(cluster_state(following).changed_settings(following.pods[A])) is restarts
 
 
@@ -120,12 +119,12 @@ def test_the_next_pod_cannot_start_with_an_older_version_of_its_secret():
 
 
 def test_a_recreated_secret_has_the_keys_that_the_pod_mounts():
-    observed = written(without(changed(STAGES[4]), Kind.SECRET, A))
+    observed = written(without(changed(stage(4)), Kind.SECRET, A))
     assert {"peer-ca-trust-1", "peer-ca-trust-5"} <= observed.secrets[A].data.keys()
 
 
 def test_an_old_copy_of_a_members_secret_restarts_nothing():
-    assert steps_of(decide(having(OVER, STABLE.secrets[A]))) == {f"write credentials {A}"}
+    assert steps_of(decide(having(stage(6), STABLE.secrets[A]))) == {f"write credentials {A}"}
 
 
 def test_the_client_ca_restarts_no_member_that_does_not_verify_clients():
@@ -173,36 +172,36 @@ OBSTACLES = {
 
 @pytest.mark.parametrize("obstacle", OBSTACLES)
 def test_a_stage_does_not_end_without_proof(obstacle):
-    assert len(update_cas(cluster_state(STAGES[3])).steps) == 2
-    plan = update_cas(cluster_state(OBSTACLES[obstacle](STAGES[3])))
+    assert len(update_cas(cluster_state(stage(3))).steps) == 2
+    plan = update_cas(cluster_state(OBSTACLES[obstacle](stage(3))))
     assert plan is None or (not plan.steps and "waits for" in plan.message)
 
 
 def test_no_stage_ends_and_no_rotation_starts_beside_the_members_of_a_restore():
-    for observed in (STAGES[2], asked(STABLE)):
+    for observed in (stage(2), asked(STABLE)):
         assert update_cas(replace(cluster_state(observed), takeover=Takeover(keeps_cas=True))) is None
 
 
 def test_no_ca_changes_while_a_secret_is_being_written():
-    assert ca_changes(without(STAGES[2], Kind.SECRET, CLIENT)) == {}
+    assert ca_changes(without(stage(2), Kind.SECRET, CLIENT)) == {}
 
 
 def test_the_copy_for_the_volumes_is_updated_before_the_next_stage():
-    assert [type(step) for step in decide(replace(STAGES[2], kept_cas=STAGES[1].kept_cas)).steps] == [KeepCA]
+    assert [type(step) for step in decide(replace(stage(2), kept_cas=stage(1).kept_cas)).steps] == [KeepCA]
 
 
 def test_a_kubelet_that_lags_is_asked_to_refresh_the_secret():
-    observed = _shown(STAGES[2], served=STABLE.secrets[A].data["peer.crt"])
+    observed = _shown(stage(2), served=STABLE.secrets[A].data["peer.crt"])
     assert steps_of(decide(observed)) == {f"patch Pod {A}"}
 
 
 def test_a_ca_that_is_ahead_waits_for_the_other():
-    observed = settled(having(changed(STAGES[1]), STAGES[1].secrets[PEER_CA]))
+    observed = settled(having(changed(stage(1)), stage(1).secrets[PEER_CA]))
     assert ca_changes(observed) == {PEER_CA: Move(RotationStage.REISSUING)}
 
 
 def test_applications_get_until_a_week_before_the_old_ca_expires():
-    waiting = asked(STAGES[3], RETIRE_CA, "")
+    waiting = asked(stage(3), RETIRE_CA, "")
     assert f"{RETIRE_CA}={ca_of(waiting).rotation_id}" in certificate_warnings(waiting)["CARotationWaiting"]
     assert decide(waiting).action == "Stable"
     for days, is_needed in ((3641, True), (3643, False)):
@@ -252,33 +251,33 @@ def _edited(observed, data):
 
 
 UNUSABLE = {
-    "a copy from before the rotation": (having(OVER, STABLE.secrets[CLIENT_CA]), "old copy"),
-    "a copy of an earlier stage": (having(STAGES[4], STAGES[2].secrets[CLIENT_CA]), "old copy"),
-    "all Secrets are old": (with_status(STABLE, {"certificates": certificates(OVER)}), "old copy"),
-    "an old copy is merged": (_edited(OVER, STABLE.secrets[CLIENT_CA].data), "weren't written together"),
-    "the next key is missing": (_edited(STAGES[1], {"next-tls.key": None}), "weren't written together"),
-    "the state is missing": (_edited(STAGES[1], {"state": None}), "no state"),
-    "the state is no object": (_edited(STAGES[1], {"state": b"7"}), "can't be read"),
-    "the generation is text": (_edited(OVER, {"generation": b"new"}), "isn't a number"),
-    "the bundle is that of another CA": (_edited(STABLE, {"ca.crt": _new_ca()["ca.crt"]}), "lacks its tls.crt"),
-    "it is another CA": (_edited(STABLE, _new_ca()), "another CA"),
+    "a copy from before the rotation": lambda: (having(stage(6), STABLE.secrets[CLIENT_CA]), "old copy"),
+    "a copy of an earlier stage": lambda: (having(stage(4), stage(2).secrets[CLIENT_CA]), "old copy"),
+    "all Secrets are old": lambda: (with_status(STABLE, {"certificates": certificates(stage(6))}), "old copy"),
+    "an old copy is merged": lambda: (_edited(stage(6), STABLE.secrets[CLIENT_CA].data), "weren't written together"),
+    "the next key is missing": lambda: (_edited(stage(1), {"next-tls.key": None}), "weren't written together"),
+    "the state is missing": lambda: (_edited(stage(1), {"state": None}), "no state"),
+    "the state is no object": lambda: (_edited(stage(1), {"state": b"7"}), "can't be read"),
+    "the generation is text": lambda: (_edited(stage(6), {"generation": b"new"}), "isn't a number"),
+    "the bundle is that of another CA": lambda: (_edited(STABLE, {"ca.crt": _new_ca()["ca.crt"]}), "lacks its tls.crt"),
+    "it is another CA": lambda: (_edited(STABLE, _new_ca()), "another CA"),
 }
 
 
 @pytest.mark.parametrize("damage", UNUSABLE)
 def test_a_secret_that_is_half_written_or_old_is_reported_and_never_used(damage):
-    observed, words = UNUSABLE[damage]
+    observed, words = UNUSABLE[damage]()
     plan = decide(asked(observed, value="2"))
     assert any(each.reason == "CAUnusable" and words in each.message for each in plan.blocked)
     assert steps_of(plan) == set()
 
 
 def test_the_status_keeps_the_generation_of_a_ca_that_was_put_back():
-    observed = with_status(STABLE, {"certificates": certificates(OVER)})
+    observed = with_status(STABLE, {"certificates": certificates(stage(6))})
     assert certificates(observed)["clientCA"] == {"generation": 6}
 
 
 def test_a_user_can_accept_an_old_copy_while_the_cluster_hibernates():
-    observed = written(_edited(having(hibernated(OVER), STABLE.secrets[CLIENT_CA]), {"generation": b"7"}))
+    observed = written(_edited(having(hibernated(stage(6)), STABLE.secrets[CLIENT_CA]), {"generation": b"7"}))
     assert block_reasons(decide(observed)) == []
     assert is_signed(observed, A, "server.crt", ca_of(STABLE).keys.ca)

@@ -1,6 +1,7 @@
 """A user's CA and server certificate, and the names in server certificates."""
 
 from dataclasses import replace
+from functools import cache
 
 import pytest
 from cryptography import x509
@@ -32,8 +33,16 @@ STABLE = an_observation(Stage.STABLE)
 ROOT, OTHER_ROOT = foreign("root", now=NOW - DAY), foreign("other root")
 TEAM = foreign("team", by=ROOT, use_rsa=True, now=NOW - DAY, days=90)
 SERVER = foreign("etcd", by=ROOT, dns=["orders.shop.svc"], now=NOW - DAY, days=90)
-WITH_CA = in_stage(6, offering(STABLE, ca=TEAM, root=ROOT))
-WITH_SERVER = in_stage(6, offering(STABLE, server=SERVER, root=ROOT))
+
+
+@cache
+def with_ca():
+    return in_stage(6, offering(STABLE, ca=TEAM, root=ROOT))
+
+
+@cache
+def with_server():
+    return in_stage(6, offering(STABLE, server=SERVER, root=ROOT))
 
 
 def restarts(observed):
@@ -41,17 +50,17 @@ def restarts(observed):
 
 
 def test_members_trust_only_the_users_ca_and_applications_get_its_root_and_chain():
-    assert WITH_CA.secrets[A].data["client-ca.crt"] == TEAM.certificate
-    assert WITH_CA.secrets[CLIENT].data["ca.crt"] == ROOT.certificate
-    assert WITH_CA.secrets[CLIENT].data["tls.crt"].endswith(TEAM.certificate)
-    assert WITH_CA.secrets[A].data["server.crt"].endswith(TEAM.certificate)
-    assert certificates(WITH_CA)["clientCA"]["source"] == "own"
-    assert steps_of(decide(WITH_CA)) == set()
+    assert with_ca().secrets[A].data["client-ca.crt"] == TEAM.certificate
+    assert with_ca().secrets[CLIENT].data["ca.crt"] == ROOT.certificate
+    assert with_ca().secrets[CLIENT].data["tls.crt"].endswith(TEAM.certificate)
+    assert with_ca().secrets[A].data["server.crt"].endswith(TEAM.certificate)
+    assert certificates(with_ca())["clientCA"]["source"] == "own"
+    assert steps_of(decide(with_ca())) == set()
 
 
 def test_a_renewed_ca_is_copied_into_all_chains_without_a_rotation():
     renewed = foreign("team", by=ROOT, key_of=TEAM)
-    observed = written(changed(offering(WITH_CA, ca=renewed, root=ROOT)))
+    observed = written(changed(offering(with_ca(), ca=renewed, root=ROOT)))
     assert ca_of(observed).rotation is None
     assert observed.secrets[CLIENT].data["tls.crt"].endswith(renewed.certificate)
     assert restarts(observed)
@@ -61,28 +70,30 @@ def test_a_renewed_ca_is_copied_into_all_chains_without_a_rotation():
     ("ca", "root"), [(foreign("team", by=ROOT), ROOT), (foreign("team", by=OTHER_ROOT, key_of=TEAM), OTHER_ROOT)]
 )
 def test_another_key_or_root_starts_a_rotation(ca, root):
-    assert isinstance(ca_changes(offering(WITH_CA, ca=ca, root=root))[CLIENT_CA], Start)
+    assert isinstance(ca_changes(offering(with_ca(), ca=ca, root=root))[CLIENT_CA], Start)
 
 
 def test_the_operator_neither_renews_nor_rotates_a_users_ca():
-    assert ca_changes(asked(WITH_CA)).keys() == {PEER_CA}
-    old = written(replace(WITH_CA, at=NOW + 70 * DAY))
+    assert ca_changes(asked(with_ca())).keys() == {PEER_CA}
+    old = written(replace(with_ca(), at=NOW + 70 * DAY))
     assert ca_changes(old) == {}
     assert "renew Secret own" in certificate_warnings(old)["CAExpiring"]
-    assert certificate_warnings(replace(WITH_CA, at=NOW + 61 * DAY))["CAExpiring"] is None
+    assert certificate_warnings(replace(with_ca(), at=NOW + 61 * DAY))["CAExpiring"] is None
 
 
 def test_a_secret_that_was_put_back_is_used_only_under_another_name():
     old = foreign("team", by=ROOT, now=NOW - 9 * DAY)
-    observed = offering(WITH_CA, ca=old, root=ROOT)
+    observed = offering(with_ca(), ca=old, root=ROOT)
     assert (ca_changes(observed), block_reasons(decide(observed))) == ({}, ["TLSSecretUnusable"])
-    assert ca_changes(offering(WITH_CA, ca=old, root=ROOT, source="earlier"))
-    assert not ca_changes(offering(WITH_SERVER, server=foreign("e", by=ROOT, dns=["e"], now=NOW - 9 * DAY), root=ROOT))
+    assert ca_changes(offering(with_ca(), ca=old, root=ROOT, source="earlier"))
+    assert not ca_changes(
+        offering(with_server(), server=foreign("e", by=ROOT, dns=["e"], now=NOW - 9 * DAY), root=ROOT)
+    )
 
 
-@pytest.mark.parametrize("observed", [WITH_CA, WITH_SERVER], ids=["CA", "server"])
-def test_a_secret_that_cannot_be_read_changes_nothing_and_members_still_get_certificates(observed):
-    observed = seen(observed, own_ca=None, own_server=None, rejected={"field": "Secret own: it doesn't exist"})
+@pytest.mark.parametrize("cluster", [with_ca, with_server])
+def test_a_secret_that_cannot_be_read_changes_nothing_and_members_still_get_certificates(cluster):
+    observed = seen(cluster(), own_ca=None, own_server=None, rejected={"field": "Secret own: it doesn't exist"})
     assert (steps_of(decide(observed)), block_reasons(decide(observed))) == (set(), ["TLSSecretUnusable"])
     assert steps_of(decide(without(observed, Kind.SECRET, A))) == {f"create credentials {A}"}
 
@@ -101,12 +112,12 @@ def test_a_server_certificate_is_served_only_after_its_root_was_published_and_me
     assert first.secrets[IDENTITY.operator_secret].data["server-name"] == b"orders.shop.svc"
     assert certificates(first)["serverName"] == "orders.shop.svc"
     assert "--client-cert-file" in str(created_body(decide(without(first, Kind.POD, A)), "Pod", A))
-    assert WITH_SERVER.secrets[A].data["server.crt"] == SERVER.certificate
-    assert WITH_SERVER.secrets[A].data["client-ca.crt"] == STABLE.secrets[A].data["client-ca.crt"]
+    assert with_server().secrets[A].data["server.crt"] == SERVER.certificate
+    assert with_server().secrets[A].data["client-ca.crt"] == STABLE.secrets[A].data["client-ca.crt"]
 
 
 def test_a_renewed_server_certificate_is_copied_without_a_restart_even_during_a_rotation():
-    renewed, waiting = foreign("etcd", by=ROOT, dns=["orders.shop.svc"]), in_stage(3, asked(WITH_SERVER))
+    renewed, waiting = foreign("etcd", by=ROOT, dns=["orders.shop.svc"]), in_stage(3, asked(with_server()))
     offered = offering(waiting, server=renewed, root=ROOT)
     assert isinstance(ca_changes(offered)[CLIENT_CA], Copy)
     observed = written(changed(offered))
@@ -117,7 +128,7 @@ def test_a_renewed_server_certificate_is_copied_without_a_restart_even_during_a_
 
 def test_a_server_certificate_of_another_root_is_not_copied_at_once():
     other = foreign("etcd", by=OTHER_ROOT, dns=["orders.shop.svc"])
-    observed = written(changed(offering(WITH_SERVER, server=other, root=OTHER_ROOT)))
+    observed = written(changed(offering(with_server(), server=other, root=OTHER_ROOT)))
     assert observed.secrets[A].data["server.crt"] == SERVER.certificate
     assert observed.secrets[CLIENT].data["ca.crt"] == OTHER_ROOT.certificate + ROOT.certificate
 
