@@ -15,6 +15,7 @@ from etcd_operator.plan.facts import restore as backup_facts
 from etcd_operator.plan.in_place import phases
 from etcd_operator.plan.in_place import volumes as source_volumes
 from etcd_operator.plan.rules import (
+    authorities,
     cleanup,
     desired_members,
     lifecycle,
@@ -26,6 +27,7 @@ from etcd_operator.plan.rules import (
     rollout,
     upgrades,
 )
+from etcd_operator.resources import authorities as ca_facts
 from etcd_operator.startcheck import check as startcheck
 from etcd_operator.status import document
 from tests.simulation import scenarios
@@ -477,8 +479,8 @@ FAULTS = (
     Fault(
         "a replacement avoids the node of the member that it replaces",
         pods,
-        "leaving=leaving)",
-        "leaving=())",
+        "leaving=leaving,",
+        "leaving=(),",
         scenario_titled("a member is replaced when each of three nodes has one"),
         "members share a node",
     ),
@@ -540,6 +542,30 @@ FAULTS = (
         "",
         scenario_titled("an EtcdRestore has the wrong ID"),
         "R5",
+    ),
+    Fault(
+        "a stage of a rotation ends without handshakes",
+        authorities,
+        "    if missing:",
+        "    if False:",
+        scenario_titled("a rotation waits for a kubelet that doesn't refresh a Secret"),
+        "the status says",
+    ),
+    Fault(
+        "a rotation doesn't wait for applications",
+        ca_facts,
+        "    if ca is None or ca.stage is not RotationStage.WAITING:",
+        "    if True:",
+        scenario_titled("the CAs of a single member are rotated"),
+        "the running application rejects",
+    ),
+    Fault(
+        "a rotation doesn't wait for backups",
+        authorities,
+        "backups is None or backups:",
+        "backups is None:",
+        scenario_titled("a rotation waits for a backup that began before it"),
+        "the running backup rejects",
     ),
 )
 

@@ -164,6 +164,14 @@ REFUSED = [
     *((extra(flag), f"spec.etcd.extraArgs: {flag}: {sentence}") for flag, sentence in OWNED_FLAGS),
     ({"tls": {"client": "On"}}, 'Unsupported value: "On"'),
     ({"tls": {"peer": "Server"}}, 'Unsupported value: "Server"'),
+    *(({"tls": {"extraNames": [name]}}, "without a scheme or a port") for name in (
+        "https://etcd.example.com", "etcd:2379", "Etcd", "etcd.", "192.0.2.300", "fe80::1%eth0", "",
+    )),
+    *(({"tls": {"client": "Disabled", field: "own"}}, "without client TLS") for field in (
+        "clientCASecretName", "serverSecretName",
+    )),
+    ({"tls": {"serverSecretName": "own", "extraNames": ["etcd"]}}, "add the names there, and remove extraNames"),
+    ({"tls": {"clientCASecretName": "a,b"}}, "spec.tls.clientCASecretName"),
     *(({"pod": {field: {key: "a"}}}, OWN_KEY) for field in ("labels", "annotations") for key in (
         "etcd-operator.dev/cluster", "member.etcd-operator.dev/x", "app.kubernetes.io/name",
     )),

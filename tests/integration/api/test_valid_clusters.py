@@ -106,6 +106,8 @@ ACCEPTED = [
         "experimental-warning-apply-duration", "corrupt-check-time", "compact-hash-check-time", "auth-token-ttl",
     )),
     *({"tls": {"client": client, "peer": peer}} for client in ClientTLS for peer in PeerTLS),
+    {"tls": {"clientCASecretName": "team-ca", "extraNames": ["*.example.com", "etcd", "192.0.2.7", "2001:db8::7"]}},
+    {"tls": {"client": "Server", "serverSecretName": "etcd.example.com"}},
     *({"recovery": {"replaceAfter": text}} for text in ("5m", "90s", "1h30m", "2h", "1h0m30s", "0h1s", "9999h59m59s")),
     {"paused": True},
     {"backup": {"storeName": "prod"}},

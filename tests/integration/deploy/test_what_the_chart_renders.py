@@ -41,6 +41,7 @@ def test_install_yaml_is_what_the_chart_renders() -> None:
         "watch.namespaces={Shop}",
         "log.level=loud",
         "log.format=xml",
+        "clusterDomain=Cluster.Local.",
         "resources.request.cpu=1",
     ],
 )
@@ -61,6 +62,12 @@ def test_the_operator_accepts_the_rendered_arguments(chart: Programs, values: li
     command, *arguments = container(chart.template(*values))["args"]
     run = typer.main.get_command(app).commands[command]  # type: ignore[attr-defined]
     assert run.make_context(command, arguments).params["http_port"] == 8080
+
+
+def test_the_operator_gets_the_cluster_domain(chart: Programs) -> None:
+    command, *arguments = container(chart.template("--set", "clusterDomain=corp.example"))["args"]
+    run = typer.main.get_command(app).commands[command]
+    assert run.make_context(command, arguments).params["cluster_domain"] == "corp.example"
 
 
 def test_the_probes_use_the_operators_http_port(chart: Programs) -> None:
