@@ -184,4 +184,4 @@ def progress(restore: Json) -> Progress:
     share = _SHARES.get(phase, 0) + (min(int(percent[1]), 100) / 100 * 0.2 if percent and phase != "Starting" else 0)
     if clusters.condition(restore, "Blocked").get("status") == "True" or phase == "Pending":
         return Progress(share, stage or phase, f"{phase}: {status.get('message', 'the operator has not begun')}")
-    return Progress(share, stage, f"{phase}: {re.sub(r' *[0-9]+%', '', stage)}")
+    return Progress(share, stage, f"{phase}: {'downloading' if percent else stage}".removesuffix(": "))

@@ -16,7 +16,9 @@ from kubectl_etcd.units import count, size
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
+    from kubectl_etcd.health import Health
     from kubectl_etcd.kube import Json, Kube
+    from kubectl_etcd.probe import Answer
 
 _FIRST_PAGE, _LARGEST_PAGE, _PAGE_BYTES = 32, 4096, 16 * 2**20
 _WORTH_FREEING = 2**20
@@ -48,14 +50,25 @@ def show(kube: Kube, name: str, output: str | None, *, prefix: str, depth: int, 
         history, free = max(said.in_use - live, 0), said.size - said.in_use
         parts = f"{size(history)} of old revisions and overhead, {size(free)} free"
         say(f"Its file has {size(said.size)} of {size(said.quota)}: {parts}.")
-        if history > max(live, _WORTH_FREEING):
-            compact = clusters.typed(kube, health.cluster, "etcd", "ctl", name, "--", "compact", str(said.revision))
-            say("To drop old revisions, if no application needs them: ", Styled(compact, BOLD))
-        if history + free > max(live, _WORTH_FREEING):
-            say(
-                "To give free space back: ",
-                Styled(clusters.typed(kube, health.cluster, "etcd", "defragment", name), BOLD),
-            )
+        for purpose, words in _advice(health, said, live):
+            say(f"{purpose}: ", Styled(clusters.typed(kube, health.cluster, *words), BOLD))
+
+
+def _advice(health: Health, said: Answer, live: int) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """Yield what is worth doing, with kubectl's arguments."""
+    worth = max(live, _WORTH_FREEING)
+    if said.size - live <= worth:
+        return
+    # A full database has no commits, so one compaction leaves its pages in use. The operator's repair knows that.
+    if "NOSPACE" in health.alarms:
+        if "maintenance" not in health.cluster["spec"]:
+            patch = ("patch", "etcd", health.name, "--type=merge", "-p", '{"spec":{"maintenance":{}}}')
+            yield "To let the operator drop old revisions and clear NOSPACE", patch
+        return
+    if said.in_use - live > worth:
+        compact = ("etcd", "ctl", health.name, "--", "compact", "--physical", str(said.revision))
+        yield "To drop old revisions, if no application needs them", compact
+    yield "To give free space back", ("etcd", "defragment", health.name)
 
 
 def pages(line: list[str]) -> Callable[[str, int], list[Json]]:

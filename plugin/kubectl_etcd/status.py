@@ -30,7 +30,6 @@ def show_one(kube: Kube, health: Health, output: str | None) -> None:
         document({**summary(health), "operator": health.operator.document()}, output)
         return
     say(Styled(f"{clusters.namespace_of(health.cluster)}/{health.name}", BOLD), "  ", _phase(health))
-    plan = health.status.get("plan")
     versions = sorted({member.version for member in health.members if member.version})
     wanted = health.cluster["spec"]["version"]
     rows: list[tuple[Part, Part]] = [
@@ -43,7 +42,7 @@ def show_one(kube: Kube, health: Health, output: str | None) -> None:
             Styled(", ".join(health.alarms), BAD) if health.alarms else "none" if health.answers else "none known",
         ),
         ("Backup", _backup(health, kube.now())),
-        ("Operator", f"{plan['action']}: {plan['message']}" if plan else "has not seen this cluster yet"),
+        ("Operator", _plan(health.status.get("plan"))),
     ]
     table(rows)
     if health.members:
@@ -135,6 +134,13 @@ def _phase(health: Health) -> Styled:
         return Styled(health.phase, BAD)
     confirmed = bool(health.answers or health.operator.running)
     return Styled(health.phase, GOOD if health.phase == "Running" and confirmed else WARN)
+
+
+def _plan(plan: Json | None) -> str:
+    """The message of a plan that is blocked is among the findings."""
+    if plan is None:
+        return "has not seen this cluster yet"
+    return "Blocked" if plan["action"] == "Blocked" else f"{plan['action']}: {plan['message']}"
 
 
 def _quorum(health: Health) -> Part:

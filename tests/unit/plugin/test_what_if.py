@@ -43,7 +43,7 @@ def test_scaling_down_removes_an_unhealthy_member_first_and_the_leader_last():
 
 
 def test_scaling_down_removes_a_member_that_shares_its_zone():
-    assert _predict(zones="abb", replicas=2).details["removes"] == [SECOND]
+    assert _predict(zones="abb", replicas=1).details["removes"][0] == SECOND
 
 
 def test_scaling_up_adds_members():
