@@ -1,6 +1,7 @@
 """Creates an etcd cluster and shows what the operator does. `make demo` runs `python -m e2e.demo`."""
 
 import os
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated
@@ -20,9 +21,9 @@ from e2e.demo.view import view
 from e2e.support.clusters import EtcdCluster
 from e2e.support.kube import Json, Kube, KubeError
 from e2e.support.operator import Operator
+from e2e.support.plugin import Plugin
 from e2e.support.prometheus import install_operator
 from e2e.support.receiver import Receiver
-from e2e.support.restores import EtcdRestore
 from e2e.support.stack import RELEASE
 
 app = typer.Typer(add_completion=False)
@@ -109,34 +110,27 @@ def _back_up(console: Console, cluster: Cluster, orders: Orders) -> None:
     )
     console.print(Syntax(yaml.safe_dump(backup.SETTINGS), "yaml", background_color="default"))
     backup.take(cluster, orders.kube, orders.namespace, orders.name)
-    for arguments in (["get", "etcdbackups"], ["get", "etcd", orders.name]):
-        printed = orders.kube.kubectl(*arguments, f"--namespace={orders.namespace}")
-        _command(console, f"kubectl {' '.join(arguments)}", printed.strip())
+    _plugin(console, orders, "backups")
+    _plugin(console, orders, "status")
+    _plugin(console, orders, "what-if", "--replicas=5")
 
 
 def _restore(console: Console, orders: Orders) -> None:
-    etcd, get = EtcdCluster(orders.kube, orders.namespace, orders.name), f"kubectl get etcd {orders.name} -o jsonpath="
+    etcd = EtcdCluster(orders.kube, orders.namespace, orders.name)
     secret = orders.status()["clientSecret"]
     console.rule("Two of three volumes are destroyed")
     console.print("The application writes once more. No backup has this write.\n")
     _run(console, orders, application.manifest(secret=secret, image=_image(), write=application.LAST_WRITE))
     for command, printed in disaster.lose_majority(etcd).items():
         _command(console, command, printed)
-    recovery = disaster.recovery(etcd)
-    _command(console, f"{get}'{{.status.recovery.plan}}'", recovery["plan"].strip())
-    console.rule("One EtcdRestore brings the cluster back")
-    _command(
-        console,
-        f"{get}'{{.status.recovery.fromVolumes}}' | tee /dev/stderr | kubectl apply -f -",
-        recovery["fromVolumes"].strip(),
-    )
-    restore = EtcdRestore.proposed(etcd)
+    disaster.recovery(etcd)
+    _plugin(console, orders, "status")
+    _plugin(console, orders, "restore")
+    console.rule("One command brings the cluster back")
+    _plugin(console, orders, "restore", "--from-volumes", "--yes")
     with view(console) as shown:
         orders.watch(shown)
-    restore.completes()
-    printed = orders.kube.kubectl("get", "etcdrestores", f"--namespace={orders.namespace}")
-    _command(console, "kubectl get etcdrestores", printed.strip())
-    console.print(f"The application reads its last write, with the same Secret {secret}:\n")
+    console.print(f"\nThe application reads its last write, with the same Secret {secret}:\n")
     _run(console, orders, application.reader(secret=secret, image=_image()))
 
 
@@ -177,6 +171,17 @@ def _run(console: Console, orders: Orders, pod: Json) -> None:
         _command(console, command, printed)
 
 
+def _plugin(console: Console, orders: Orders, command: str, *flags: str) -> None:
+    """Run a command of `kubectl etcd` on the user's terminal."""
+    plugin = Plugin(orders.kube.kubeconfig)
+    # The context of an existing cluster may have another namespace.
+    line = plugin.command(command, orders.name, *flags, "-n", orders.namespace)
+    console.print(f"[bold]$ {' '.join(line)}[/]", soft_wrap=True)
+    if subprocess.run(line, env=plugin.environment(), check=False).returncode:
+        raise DemoError(f"`{' '.join(line)}` has failed; the lines above say why")
+    console.print()
+
+
 def _print_next_steps(console: Console, cluster: Cluster, orders: Orders, status: Json) -> None:
     local = isinstance(cluster, LocalCluster)
     option = "" if orders.namespace == "default" else f" -n {orders.namespace}"
@@ -184,8 +189,12 @@ def _print_next_steps(console: Console, cluster: Cluster, orders: Orders, status
     console.rule("What to try next")
     for command, meaning in (
         *([shell] if local else []),
-        (f"kubectl get etcd{option}", "the cluster in one line"),
-        (f"kubectl describe etcd {orders.name}{option}", "members, plan, conditions and events"),
+        (
+            'export PATH="$PWD/build/plugin:$PATH"',
+            "the plugin of this checkout; `kubectl etcd --help` lists its commands",
+        ),
+        (f"kubectl etcd status {orders.name}{option} --watch", "quorum, leader, size and members"),
+        (f"kubectl etcd events {orders.name}{option}", "what has happened so far"),
         (f"kubectl delete pod {status['leader']}{option}", "delete the leader's Pod: it is recreated with its data"),
         (f"kubectl get secret {status['clientSecret']}{option} -o yaml", "what an application needs to connect"),
         ("make bench", "measure speed and costs, compared with a baseline"),
