@@ -10,18 +10,16 @@ import re
 import subprocess
 import tempfile
 import threading
-from contextlib import ExitStack
-from pathlib import Path
+from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING, Any
 
 from kubectl_etcd.errors import PluginError
-from kubectl_etcd.terminal import say
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 _LOG_LINE = re.compile(r"[IWE]\d{4} \d\d:|\d{4}/\d\d/\d\d \d\d:")
-_POD_NAMESPACE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
+_POD_NAMESPACE = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 
 
 class Kubectl(ExitStack):
@@ -70,8 +68,9 @@ class Kubectl(ExitStack):
         with self._lock:
             if self._namespace is None:
                 found = self._lookup.communicate()[0].decode().strip()
-                if self._lookup.returncode and _POD_NAMESPACE.exists():
-                    found = _POD_NAMESPACE.read_text().strip()
+                if self._lookup.returncode:
+                    with suppress(OSError), open(_POD_NAMESPACE) as file:  # noqa: PTH123 - pathlib is slow to import
+                        found = file.read().strip()
                 self._namespace = found or "default"
             return self._namespace
 
@@ -83,6 +82,8 @@ class Kubectl(ExitStack):
                 if not self._serving and line.lower().startswith("error"):
                     self._failure.append(line.removeprefix("error: "))
                 elif not _LOG_LINE.match(line):
+                    from kubectl_etcd.terminal import say
+
                     say(line, err=True)
         except ValueError:  # the command has ended, and closed the pipe
             return

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from kubectl_etcd import early
 from kubectl_etcd.errors import PluginError
 
 if TYPE_CHECKING:
@@ -67,9 +68,12 @@ def connect(context: click.Context | None = None) -> Kube:
     last = {flag: values[-1] for flag, values in given.items()}
     timeout = last.get("request-timeout", "60s")
     seconds = seconds_of(f"{timeout}s" if timeout.isdigit() else timeout)
-    flags = [f"--{flag}={value}" for flag in _PASSED_ON for value in given.get(flag, ())]
-    kubectl = context.with_resource(Kubectl(flags, last.get("namespace") or None))
-    kubectl.connect()
+    flags = [f"--{flag}={value}" for flag in early.PASSED_ON for value in given.get(flag, ())]
+    namespace = last.get("namespace") or None
+    started = early.take(flags, namespace)
+    kubectl = context.with_resource(started or Kubectl(flags, namespace))
+    if started is None:
+        kubectl.connect()
     # Imported while kubectl starts.
     from kubectl_etcd.kube import Kube
 
