@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import json
-import socket
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
-from email.utils import parsedate_to_datetime
 from http import HTTPStatus
-from http.client import HTTPConnection, HTTPException
 from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import quote, urlencode
 
 from kubectl_etcd.errors import ApiError, ForbiddenError, NotFoundError
+from kubectl_etcd.exchange import exchange
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -106,25 +104,18 @@ class Kube:
         return answer
 
     def _send(self, method: str, path: str, body: Json | None, within: float | None) -> tuple[int, bytes]:
-        address, connection = self.kubectl.socket(), HTTPConnection("localhost")
         content = "application/merge-patch+json" if method == "PATCH" else "application/json"
-        connection.sock = socket.socket(socket.AF_UNIX)
+        data, timeout = b"" if body is None else json.dumps(body).encode(), within or self._timeout
         try:
-            connection.sock.connect(address)
-            connection.sock.settimeout(within or self._timeout)
-            connection.request(method, path, None if body is None else json.dumps(body), {"Content-Type": content})
-            response = connection.getresponse()
-            if within is None and (date := response.getheader("Date")):
-                skew = parsedate_to_datetime(date) - datetime.now(UTC)
-                self._skew = skew if abs(skew) > _SKEW_THAT_MATTERS else timedelta()
-            return response.status, response.read()
+            response = exchange(self.kubectl.socket(), method, path, data, content=content, timeout=timeout)
         except TimeoutError:
-            who = "" if within else " from the API server"
-            raise ApiError(f"no answer{who} within {within or self._timeout:g}s") from None
-        except (OSError, HTTPException) as error:
+            raise ApiError(f"no answer{'' if within else ' from the API server'} within {timeout:g}s") from None
+        except OSError as error:
             raise ApiError(f"the connection to kubectl proxy failed: {error}") from None
-        finally:
-            connection.close()
+        if within is None and response.date is not None:
+            skew = response.date - datetime.now(UTC)
+            self._skew = skew if abs(skew) > _SKEW_THAT_MATTERS else timedelta()
+        return response.status, response.body
 
 
 def _writing(*, dry_run: bool) -> dict[str, str]:
@@ -135,7 +126,7 @@ def _json(answer: bytes) -> Json:
     try:
         return dict(json.loads(answer))
     except (ValueError, TypeError):
-        raise ApiError("the server's answer is not JSON: check the address in your kubeconfig") from None
+        raise ApiError("the server's answer is cut off or not JSON: check the address in your kubeconfig") from None
 
 
 def _error(code: int, answer: bytes, resource: str, action: str) -> ApiError:

@@ -124,6 +124,7 @@ def test_a_terminal_gets_colors_but_no_escapes_from_the_cluster(plugin, shop):
 
 
 def test_watch_prints_a_change_and_leaves_nothing_behind(plugin, shop, tmp_path):
+    shop.patch("leases/etcd-operator", {"spec": {"renewTime": "2100-01-01T00:00:00.000000Z"}})
     settings = plugin.environment() | {"TMPDIR": str(tmp_path)}
     with subprocess.Popen(
         plugin.command("status", "--watch"), env=settings, stdout=subprocess.PIPE, text=True
