@@ -18,6 +18,7 @@ from e2e.bench import (
     report,
     restore,
     rolls,
+    rotate_ca,
     scale,
 )
 from e2e.bench.backups import LocalScenario
@@ -40,6 +41,7 @@ SCENARIOS: dict[str, Scenario | LocalScenario] = {
     "volume-lost": losses.VOLUME_LOST,
     "node-lost": losses.NODE_LOST,
     "config-roll": rolls.CONFIG_ROLL,
+    "rotate-ca": rotate_ca.SCENARIO,
     "patch-upgrade": rolls.PATCH_UPGRADE,
     "upgrade": rolls.UPGRADE,
     "downgrade": rolls.DOWNGRADE,

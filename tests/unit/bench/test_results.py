@@ -83,6 +83,7 @@ def test_each_scenario_has_the_intended_goals() -> None:
         "volume-lost": (Goal("ratio", "≤", 2),),
         "node-lost": (Goal("ratio", "≤", 2),),
         "config-roll": (Goal("ratio", "≤", 1.6), *quiet),
+        "rotate-ca": (Goal("ratio", "≤", 1.3),),
         "patch-upgrade": quiet,
         "upgrade": quiet,
         "downgrade": quiet,
