@@ -7,6 +7,7 @@ nav:
       - guides/gitops.md
       - guides/platforms.md
   - Use and operate:
+      - guides/connect.md
       - guides/*.md
   - Fix a problem:
       - runbooks/README.md

@@ -26,7 +26,9 @@ def require(*tools: str) -> None:
     _extend_path()
     missing = [tool for tool in tools if shutil.which(tool) is None]
     if missing:
-        _install(sorted({PACKAGES[tool] for tool in missing}), missing)
+        install(sorted({PACKAGES[tool] for tool in missing}), ", ".join(missing))
+    if still_missing := [tool for tool in missing if shutil.which(tool) is None]:
+        raise LocalClusterError(f"apt did not install {', '.join(still_missing)}; the log is {cache.log_file('apt')}")
     if "go" in tools:
         _check_go()
 
@@ -42,20 +44,16 @@ def _extend_path() -> None:
     os.environ["PATH"] = os.pathsep.join([*folders, *(name for name in ADMIN_FOLDERS if name not in folders)])
 
 
-def _install(packages: list[str], missing: list[str]) -> None:
+def install(packages: list[str], missing: str) -> None:
+    """Install Debian's `packages`, or raise LocalClusterError, which says that `missing` is missing."""
     command = f"apt-get install -y --no-install-recommends {' '.join(packages)}"
     if not can_install():
-        raise LocalClusterError(f"missing: {', '.join(missing)}. Install it, on Debian with `sudo {command}`")
+        raise LocalClusterError(f"missing: {missing}. Install it, on Debian with `sudo {command}`")
     log = cache.log_file("apt")
     quiet = {"DEBIAN_FRONTEND": "noninteractive"}
     with cache.lock("apt"), progress.step(f"Installing {', '.join(packages)}", usually=30):
         run_logged(["apt-get", "update", "-qq"], log=log)
         run_logged(command.split(), log=log, env=quiet)
-    still_missing = [tool for tool in missing if shutil.which(tool) is None]
-    if still_missing:
-        raise LocalClusterError(
-            f"installing {', '.join(packages)} did not provide {', '.join(still_missing)}; the log is {log}"
-        )
 
 
 def _check_go() -> None:
