@@ -18,6 +18,7 @@ SLOW_FILES = (
     "tests/integration/test_local_cluster.py",
     "tests/integration/backup/test_volumes.py",
     "tests/integration/test_start_guard.py",
+    "tests/integration/test_installs.py",
     "e2e/scenarios/test_restore.py",
     "e2e/scenarios/test_restore_in_place.py",
     "e2e/scenarios/test_clients_across_restores.py",
@@ -31,6 +32,7 @@ SLOW_FILES = (
     "e2e/scenarios/test_power_cut.py",
     "e2e/scenarios/test_apiserver_down.py",
     "e2e/scenarios/test_chaos.py",
+    "e2e/scenarios/test_network_policy.py",
     "e2e/scenarios/test_operator_upgrade.py",
     "e2e/scenarios/test_operator_killed_in_upgrade.py",
 )

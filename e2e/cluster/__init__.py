@@ -68,6 +68,9 @@ class Cluster(Protocol):
     def set_volumes(self, storage_class: Literal["folders", "local-path"]) -> None:
         """Choose the default StorageClass: `folders` is fast, and `local-path` is that of kind and k3s."""
 
+    def set_network_policies(self, setting: Literal["enforced", "ignored"]) -> None:
+        """Choose whether NetworkPolicies have an effect. A node that loses power ignores them again."""
+
     def load_image(self, ref: str) -> None:
         """Load the image `ref` of the local Docker engine into all nodes."""
 

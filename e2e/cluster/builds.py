@@ -121,6 +121,13 @@ LOCAL_PATH = GoModule(
     programs={"local-path-provisioner": "github.com/rancher/local-path-provisioner"},
     usual_seconds=90,
 )
+NETWORK_POLICIES = GoModule(
+    name="kube-router's firewall",
+    folder="network-policies",
+    version=versions.KUBE_ROUTER,
+    programs={"network-policies": "."},
+    usual_seconds=90,
+)
 VERSITYGW = GoModule(
     name="versitygw",
     folder="versitygw",

@@ -77,6 +77,10 @@ class ExistingCluster:
     def set_volumes(self, storage_class: str) -> None:
         """Do nothing: it keeps its default StorageClass."""
 
+    def set_network_policies(self, setting: str) -> None:
+        """Raise ExistingClusterError."""
+        _not_ours(f"choose that NetworkPolicies are {setting}")
+
     def load_image(self, ref: str) -> None:
         """Raise ExistingClusterError: its nodes pull from a registry."""
         _not_ours(f"load {ref} into its nodes; push it to a registry that they can pull from")

@@ -14,7 +14,7 @@ from e2e.cluster import archives, bases, builds, cache, engine, prebuilt, progre
 NODE_BASE = f"debian:{versions.NODE_DEBIAN}-slim"
 NODE_PACKAGES = (
     "busybox-static", "ca-certificates", "conntrack", "containerd", "containernetworking-plugins", "ethtool",
-    "iproute2", "iptables", "kmod", "procps", "runc",
+    "iproute2", "ipset", "iptables", "kmod", "procps", "runc",
 )  # fmt: skip
 BUSYBOX_COMMANDS = (
     "cat", "chmod", "chown", "cp", "date", "dd", "df", "du", "echo", "env", "false", "find", "grep", "head", "id", "ls",

@@ -5,7 +5,7 @@ import shutil
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from e2e.cluster import (
     addons,
@@ -16,6 +16,7 @@ from e2e.cluster import (
     images,
     kubectl,
     loading,
+    network_policies,
     nodes,
     operator_image,
     prebuilt,
@@ -146,6 +147,13 @@ class LocalCluster:
     def set_volumes(self, storage_class: addons.Volumes) -> None:
         """Choose the default StorageClass: `folders` is fast, and `local-path` is that of kind and k3s."""
         addons.set_volumes(self.settings, storage_class)
+
+    def set_network_policies(self, setting: Literal["enforced", "ignored"]) -> None:
+        """Choose whether NetworkPolicies have an effect. A node that loses power ignores them again."""
+        if setting == "enforced":
+            network_policies.enforce(self.settings)
+        else:
+            network_policies.ignore(self.settings)
 
     def load_image(self, ref: str) -> None:
         """Load the image `ref` of the local Docker engine into all running nodes, under the same name."""

@@ -22,6 +22,7 @@ PREVIOUS_ETCD: Final = MappingProxyType({"3.6": "3.6.15"})
 
 ACTIONLINT: Final = "1.7.12"
 COREDNS: Final = "1.8.4"
+KUBE_ROUTER: Final = "2.1.0"
 LOCAL_PATH: Final = "0.0.30"
 HELM: Final = "3.19.0"
 VERSITYGW: Final = "1.8.0"

@@ -57,6 +57,7 @@ def empty_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 REQUIRED = {
     "local-path-provisioner": ("github.com/rancher/local-path-provisioner", versions.LOCAL_PATH),
+    "network-policies": ("github.com/cloudnativelabs/kube-router/v2", versions.KUBE_ROUTER),
 } | {
     builds.etcd(release).folder: ("go.etcd.io/etcd/server/v3", release)
     for release in (*versions.ETCD.values(), *versions.PREVIOUS_ETCD.values())
