@@ -34,7 +34,7 @@ def start(arguments: list[str]) -> None:
         _started.append(Kubectl(*guess(arguments)))
         try:
             _started[-1].connect()
-        except (PluginError, OSError):
+        except PluginError:
             stop()
 
 

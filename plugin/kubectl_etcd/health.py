@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.resources.ownership import CLUSTER
 from kubectl_etcd import clusters, operator_state, probe
+from kubectl_etcd.background import begin
 from kubectl_etcd.errors import ApiError
-from kubectl_etcd.kube import attempt, parallel
+from kubectl_etcd.kube import attempt
 from kubectl_etcd.probe import Answer
 from kubectl_etcd.terminal import warn
 
@@ -135,11 +136,9 @@ class Health(NamedTuple):
 
 def read(kube: Kube, name: str) -> Health:
     """Read a cluster of the user's namespace, and ask its members. Raises PluginError if there is none."""
-    with parallel() as pool:
-        operator = pool.submit(operator_state.read, kube)
-        pods = pool.submit(attempt, lambda: kube.list("pods", kube.namespace, labels=f"{CLUSTER}={name}"))
-        cluster = clusters.find(kube, name)
-    return ask(kube, cluster, operator.result(), pods.result())
+    operator = begin(lambda: operator_state.read(kube))
+    pods = begin(lambda: attempt(lambda: kube.list("pods", kube.namespace, labels=f"{CLUSTER}={name}")))
+    return ask(kube, clusters.find(kube, name), operator(), pods())
 
 
 def ask(kube: Kube, cluster: Json, operator: OperatorState, pods: list[Json] | ApiError) -> Health:
@@ -202,8 +201,6 @@ def _member(cluster: Json, entry: Json, pods: Mapping[str, Json] | None, answer:
 def read_all(kube: Kube, *, everywhere: bool) -> tuple[list[Json], OperatorState, list[Json] | ApiError]:
     """Return the clusters, the operator's state and all members' Pods. The number of requests is constant."""
     namespace = None if everywhere else kube.namespace
-    with parallel() as pool:
-        operator = pool.submit(operator_state.read, kube)
-        pods = pool.submit(attempt, lambda: kube.list("pods", namespace, labels=CLUSTER))
-        found = kube.list("etcdclusters", namespace)
-    return found, operator.result(), pods.result()
+    operator = begin(lambda: operator_state.read(kube))
+    pods = begin(lambda: attempt(lambda: kube.list("pods", namespace, labels=CLUSTER)))
+    return kube.list("etcdclusters", namespace), operator(), pods()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -152,8 +151,3 @@ def attempt(call: Callable[[], T]) -> T | ApiError:
         return call()
     except ApiError as error:
         return error
-
-
-def parallel() -> ThreadPoolExecutor:
-    """Return a pool for requests. It has room for three questions to each member of the largest cluster."""
-    return ThreadPoolExecutor(max_workers=32)

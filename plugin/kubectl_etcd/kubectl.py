@@ -6,9 +6,9 @@ Unix socket in a folder that only the user can open.
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
-import tempfile
 import threading
 from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING, Any
@@ -35,7 +35,14 @@ class Kubectl(ExitStack):
 
     def connect(self) -> None:
         """Start the proxy and the lookup of the namespace, without waiting for them."""
-        self._socket = f"{self.enter_context(tempfile.TemporaryDirectory(prefix='kubectl-etcd-'))}/api"
+        # tempfile is slow to import. mkdir fails if the name is taken, so the folder is ours.
+        folder = f"{os.environ.get('TMPDIR') or '/tmp'}/kubectl-etcd-{os.urandom(6).hex()}"  # noqa: S108
+        try:
+            os.mkdir(folder, 0o700)  # noqa: PTH102
+        except OSError as error:
+            raise PluginError(f"can't create {folder}: {error.strerror}. Set TMPDIR to a writable folder") from None
+        self._socket = f"{folder}/api"
+        self.callback(_remove, folder)
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
         self._proxy = self.start("proxy", f"--unix-socket={self._socket}", "--append-server-path", **pipes)
         self._relay = threading.Thread(target=self._relay_prompts, daemon=True)
@@ -87,6 +94,12 @@ class Kubectl(ExitStack):
                     say(line, err=True)
         except ValueError:  # the command has ended, and closed the pipe
             return
+
+
+def _remove(folder: str) -> None:
+    with suppress(FileNotFoundError):
+        os.unlink(f"{folder}/api")  # noqa: PTH108
+    os.rmdir(folder)  # noqa: PTH106
 
 
 def _stop(process: subprocess.Popen[bytes]) -> None:
