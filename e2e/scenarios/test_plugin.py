@@ -3,6 +3,7 @@
 import base64
 import shlex
 import tarfile
+from datetime import UTC, datetime
 
 import pytest
 
@@ -11,8 +12,9 @@ from e2e.support.kube import Kind
 from e2e.support.maintenance import MI, fill
 from e2e.support.plugin import Plugin
 from e2e.support.restores import destroy_volumes
-from e2e.support.store import Store
+from e2e.support.store import Store, secret
 from e2e.support.waiting import eventually
+from tests.unit.pki.certificates import foreign
 
 HOSTILE = "/evil\x1b]0;title\x07/"
 
@@ -73,7 +75,7 @@ def test_a_healthy_cluster_is_described_and_its_report_has_no_secret(orders, plu
     assert "hunter2" in orders.kube.log(orders.namespace, member, tail=2000)
     assert "took too long" in texts[f"logs/{member}.log"]
     assert member in texts["logs/operator.log"]
-    keys = [data for secret in orders.owned(Kind.SECRET) for name, data in secret["data"].items() if "key" in name]
+    keys = [data for each in orders.owned(Kind.SECRET) for name, data in each["data"].items() if "key" in name]
     secrets = ["hunter2", *keys, *(base64.b64decode(each).decode().splitlines()[1] for each in keys)]
     assert [each for each in secrets if each in everything] == []
 
@@ -221,3 +223,16 @@ def test_a_rotation_waits_for_the_confirmation_and_ends_with_new_cas(orders, plu
     assert "Rotated" in plugin.text("rotate-ca", "orders", "--confirm", "--wait")
     assert set(cas().values()).isdisjoint(old.values())
     assert _get(orders.becomes_healthy(), "during") == "the rotation"
+
+
+def test_etcdctl_works_with_a_server_certificate_of_the_user(orders, plugin, monkeypatch):
+    now = datetime.now(UTC)
+    issuer = foreign("public", now=now)
+    server = foreign("etcd", by=issuer, dns=[f"orders.{orders.namespace}.svc"], now=now)
+    files = {"tls.crt": server.certificate, "tls.key": server.key, "ca.crt": issuer.certificate}
+    body = secret("public", {key: pem.decode() for key, pem in files.items()}) | {"type": "kubernetes.io/tls"}
+    orders.kube.apply(body, namespace=orders.namespace)
+    orders.apply(replicas=1, tls={"serverSecretName": "public"}).becomes_healthy()
+    monkeypatch.setenv("PATH", str(binaries.ensure("etcdctl").parent), prepend=":")
+    plugin.run("ctl", "orders", "--", "put", "/a/b", "c")
+    assert plugin.json("space", "orders")["keys"] == 1

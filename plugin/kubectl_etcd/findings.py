@@ -22,6 +22,7 @@ _CLAIMS = ("get pvc -l etcd-operator.dev/cluster=NAME -L etcd-operator.dev/clust
 _COMMANDS = {
     "Paused": ("etcd resume NAME",),
     **dict.fromkeys(("CAUnusable", "CAExpiring", "CARotationWaiting"), ("etcd certificates NAME",)),
+    "TLSSecretUnusable": ("get secrets",),
     "Fragmented": ("etcd defragment NAME",),
     "UnmanagedMember": ("etcd ctl NAME -- member list -w table",),
     "VolumeUnavailable": ("describe pvc -l etcd-operator.dev/cluster=NAME",),
