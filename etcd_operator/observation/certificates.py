@@ -130,9 +130,11 @@ class Authority:
 
     @property
     def rotation_id(self) -> str:
-        """The value of the annotation retire-ca that confirms this rotation."""
+        """The value of the annotation retire-ca that confirms this stage, and no other stage or rotation."""
         sets = (self.keys, *(() if self.rotation is None else (self.rotation.old,)))
-        return "ca-" + hashlib.sha256("".join("".join((*s.ca_id, s.server_id)) for s in sets).encode()).hexdigest()[:10]
+        moment = "" if self.rotation is None else f"{self.rotation.stage} {self.rotation.since.timestamp():.0f}"
+        text = moment + "".join("".join((*each.ca_id, each.server_id)) for each in sets)
+        return "ca-" + hashlib.sha256(text.encode()).hexdigest()[:10]
 
     @property
     def old_expires_at(self) -> datetime | None:

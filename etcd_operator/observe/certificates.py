@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
-from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator import pki
@@ -16,7 +15,7 @@ from etcd_operator.kube.errors import NotFound, Refused, ServerFailed
 from etcd_operator.observation.certificates import Certificates, Credential, Handshakes
 from etcd_operator.observe import parse
 from etcd_operator.observe.backups import backups_of
-from etcd_operator.resources.authorities import awaits_confirmation, ca_names, read_authorities
+from etcd_operator.resources.authorities import SECRET_LAG, awaits_confirmation, ca_names, read_authorities
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import CLIENT_PORT, PEER_PORT
 from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY
@@ -30,9 +29,6 @@ if TYPE_CHECKING:
 
 DEADLINE = 2.0
 """Seconds for one handshake."""
-
-SECRET_LAG = timedelta(minutes=5)
-"""How long after a change of its Secret a new Pod may still get the old one, including the skew of clocks."""
 
 _TLS_TYPE = "kubernetes.io/tls"
 
@@ -100,7 +96,8 @@ async def _handshakes(shake: ShakeHands, observed: Observation, ip: str, role: s
     async def as_client_of(signer: Credential) -> Handshake:
         # Without a common name it is no user of etcd, and its key is forgotten at once.
         leaf = pki.issue(signer.pair, pki.Profile.CLIENT, common_name="", names=(), fresh=pki.fresh(), now=observed.at)
-        return await shake(ip, PEER_PORT if role == PEER else CLIENT_PORT, leaf.certificate, leaf.key, within=DEADLINE)
+        port = PEER_PORT if role == PEER else CLIENT_PORT
+        return await shake(ip, port, leaf.certificate + signer.chain, leaf.key, within=DEADLINE)
 
     if ca.keys.ca.expires_at <= observed.at:
         return Handshakes(failure="the new CA has expired")

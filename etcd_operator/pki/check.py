@@ -10,7 +10,7 @@ from cryptography import x509
 from cryptography.exceptions import InvalidSignature
 from cryptography.x509.oid import NameOID
 
-from etcd_operator.pki.issue import KeyPair, Profile, private_key
+from etcd_operator.pki.issue import CA_LIFETIME, CLOCK_SKEW, KeyPair, Profile, private_key
 
 _CACHE = 1024
 
@@ -28,9 +28,12 @@ class Reissue(StrEnum):
 
 
 def renew_at(certificate: bytes) -> datetime:
-    """Return when a certificate (PEM) should be renewed: after two thirds of its lifetime. Raises ValueError."""
+    """Return when a certificate (PEM) should be renewed: after two thirds of its lifetime. Raises ValueError.
+
+    A renewed CA keeps its beginning, so only its last lifetime counts.
+    """
     not_before, not_after = validity(certificate)
-    return not_before + (not_after - not_before) * 2 / 3
+    return not_after - min(not_after - not_before, CA_LIFETIME + CLOCK_SKEW) / 3
 
 
 def expires_at(certificate: bytes) -> datetime | None:

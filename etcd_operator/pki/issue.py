@@ -89,12 +89,15 @@ def new_ca(common_name: str, *, fresh: Fresh, now: datetime, lifetime: timedelta
 
 
 def renewed(ca: KeyPair, *, fresh: Fresh, now: datetime) -> KeyPair:
-    """Return a self-signed CA with a new lifetime. Key and subject stay, so both accept the same certificates."""
+    """Return a self-signed CA with a new lifetime. Key and subject stay, so both accept the same certificates.
+
+    So does its beginning: with a clock that is ahead, it would otherwise be invalid for years.
+    """
     old = x509.load_pem_x509_certificate(ca.certificate)
     builder = x509.CertificateBuilder(
         old.subject, old.subject, old.public_key(), fresh.serial, extensions=list(old.extensions)
     )
-    builder = builder.not_valid_before(now - CLOCK_SKEW).not_valid_after(now + CA_LIFETIME)
+    builder = builder.not_valid_before(old.not_valid_before_utc).not_valid_after(now + CA_LIFETIME)
     return KeyPair(builder.sign(private_key(ca.key), hashes.SHA256()).public_bytes(serialization.Encoding.PEM), ca.key)
 
 

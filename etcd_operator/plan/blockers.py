@@ -28,6 +28,7 @@ from etcd_operator.plan.facts.window import window_blockers
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.names import member_of, peer_url
 from etcd_operator.resources.quantity import quantity, whole_number
+from etcd_operator.resources.trust import has_outdated_trust
 from etcd_operator.resources.tuning import too_small_for_quota, tuning
 
 if TYPE_CHECKING:
@@ -41,6 +42,11 @@ UNAUTHORIZED = (
     "etcd rejects the operator because authentication is enabled. Clients are served, but the operator can't repair, "
     "resize, upgrade or back up the cluster. It needs a client certificate, which it only has if tls.client is Mutual: "
     "run etcdctl auth disable, or restore a snapshot into such a cluster"
+)
+
+EARLIER_CAS = (
+    "Kubernetes reports a quorum as ready, but no member responds to the operator. They have started with an earlier "
+    "CA. If that has expired, set replicas to 0, and then back, so that they read the current one"
 )
 
 _REASON = {
@@ -97,6 +103,8 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
         reason = BlockReason.NO_QUORUM
         if isinstance(state.observed.etcd.members, Unauthorized):
             message, reason = UNAUTHORIZED, BlockReason.REJECTED_BY_ETCD
+        elif _run_with_earlier_cas(state):
+            message, reason = EARLIER_CAS, BlockReason.CA_UNUSABLE
         yield Blocker("change the members", reason, message)
         yield from _of_version(state, None)
         if isinstance(state.observed.nodes, Unknown) and all_fail(state):
@@ -115,6 +123,15 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
     yield from _of_quota(state, membership)
     if isinstance(state.observed.nodes, Unknown):
         yield from _of_nodes(state, membership, state.observed.nodes)
+
+
+def _run_with_earlier_cas(state: ClusterState) -> bool:
+    """Return whether no member answers, although a quorum is ready for its kubelets, with CAs that were replaced."""
+    observed, voters = state.observed, state.record.voters
+    if any(not isinstance(view.status, Unknown) for view in observed.etcd.views.values()):
+        return False
+    ready = [pod for name in voters if (pod := observed.pods.get(name)) is not None and pod.etcd_ready]
+    return sum(has_outdated_trust(pod, observed.secrets.get(pod.member)) for pod in ready) >= quorum(len(voters))
 
 
 def _of_bootstrap(state: ClusterState) -> Iterator[Blocker]:

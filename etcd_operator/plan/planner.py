@@ -43,7 +43,7 @@ only at what was observed, and none relies on another one's step in the same pla
 | 28 | back_up | nothing: Jobs take the backups |
 | 29 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
-If none of them has a step, update_cas renews or rotates the CAs: each stage needs all Secrets to be up to date.
+Beside them, CAs are renewed. update_cas rotates them only if no step concerns a Secret or a member.
 
 With nothing else to do, keep_client_ca updates the copy of the client CA. NetworkPolicies are applied beside any plan,
 because the first Pod of a restore already needs its policy.
@@ -66,7 +66,7 @@ from etcd_operator.plan.facts.rotation import secrets_are_current
 from etcd_operator.plan.in_place.phases import restore_in_place
 from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
 from etcd_operator.plan.rollback import contain_rollback
-from etcd_operator.plan.rules.authorities import change_cas
+from etcd_operator.plan.rules.authorities import change_cas, concerns_certificates, renew_cas
 from etcd_operator.plan.rules.backups import back_up
 from etcd_operator.plan.rules.certificates import keep_client_ca, write_secrets
 from etcd_operator.plan.rules.cleanup import clean_up
@@ -193,7 +193,8 @@ def _manage(state: ClusterState) -> Plan:
             return replace(checked(state, [decision]), blocked=decision.blocked + against)
     against = blockers(state)
     decisions = [decision for rule in TOGETHER if (decision := rule(state)) is not None]
-    if not any(decision.steps for decision in decisions) and (of_cas := update_cas(state)) is not None:
+    is_busy = any(concerns_certificates(step) for decision in decisions for step in decision.steps)
+    if (of_cas := renew_cas(state) if is_busy else update_cas(state)) is not None:
         decisions.append(of_cas)
     if not decisions and (copy := keep_client_ca(state)) is not None:
         decisions = [copy]

@@ -22,6 +22,9 @@ if TYPE_CHECKING:
 UNCONFIRMED_BEFORE_EXPIRY = timedelta(days=7)
 """So long before a CA expires, a rotation goes on without confirmation: it would soon lock out all clients."""
 
+SECRET_LAG = timedelta(minutes=5)
+"""How long after a change of its Secret a Pod may still get the old one, including the skew of clocks."""
+
 STATUS_FIELDS = {PEER: "peerCA", CLIENT: "clientCA"}
 """The fields of `status.certificates`."""
 
@@ -106,7 +109,12 @@ def confirmation_ends_at(ca: Authority) -> datetime | None:
     A user's new CA may expire first. It already signs the operator's certificate, and its successor has to wait.
     """
     end = ca.old_expires_at
-    return end and min(end, ca.keys.ca.expires_at) - UNCONFIRMED_BEFORE_EXPIRY
+    if end is None or ca.rotation is None:
+        return None
+    used = (each for keys in ca.trusted for each in (keys.ca, keys.server) if each is not None)
+    shortest = min(last - first for first, last in (pki.validity(each.certificate) for each in used))
+    latest = min(end, ca.keys.ca.expires_at) - min(UNCONFIRMED_BEFORE_EXPIRY, shortest / 4)
+    return max(latest, ca.rotation.since + SECRET_LAG)
 
 
 def awaits_confirmation(observed: Observation, cas: Authorities) -> bool:

@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator import pki
-from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
+from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA, RotationStage
 from etcd_operator.api.conditions import WarningReason
 from etcd_operator.api.times import timestamp
 from etcd_operator.resources.authorities import (
@@ -68,7 +68,7 @@ def _rotation(observed: Observation, cas: Authorities) -> Json | None:
         return None
     end = confirmation_ends_at(ca)
     return {
-        "id": ca.rotation_id,
+        **({"id": ca.rotation_id} if ca.stage is RotationStage.WAITING else {}),
         "stage": str(ca.rotation.stage),
         "since": timestamp(ca.rotation.since),
         "needsConfirmation": awaits_confirmation(observed, cas),

@@ -43,13 +43,15 @@ ALL = (
     ),
     *mutations(
         "plan/planner.py",
-        ("CA: all Secrets are written first", "not any(decision.steps for decision in decisions) and ", ""),
+        ("CA: all Secrets are written first", "renew_cas(state) if is_busy else ", ""),
+        ("CA: a step that keeps failing stops no renewal", "renew_cas(state) if is_busy", "None if is_busy"),
+        ("CA: a rejected budget stops no rotation", "any(concerns_certificates(step) for", "any(step for"),
         ("CA: its copy is updated first", "(keep_client_ca(state) or decision)", "decision"),
     ),
     *mutations(
         "plan/facts/own_secrets.py",
         ("CA: a user's old copy is rejected", "    if offered is None or used is None or", "    if True or"),
-        ("CA: a new cluster waits for the user's", "None if own.rejected else ", ""),
+        ("CA: a new cluster waits for the user's", "own.rejected and state.takeover.client_ca is None", "False"),
     ),
     *mutations(
         "plan/facts/member_certificates.py",
@@ -103,5 +105,17 @@ ALL = (
         "resources/trust.py",
         ("CA: a Pod can't start with an old bundle", "files = (*trust.markers, ", "files = (*(), "),
         ("CA: an old Secret restarts no member", "offered.peer > has.peer", "offered.peer != has.peer"),
+    ),
+    *mutations(
+        "plan/facts/own_secrets.py", ("CA: its issuer can't replace it", " or _is_above(found.own_ca, ca.keys.ca)", "")
+    ),
+    *mutations(
+        "plan/blockers.py",
+        ("CA: an expired one is no lost quorum", "elif _run_with_earlier_cas(state):", "elif False:"),
+    ),
+    *mutations("pki/issue.py", ("CA: a renewal is valid at once", "old.not_valid_before_utc", "now")),
+    *mutations(
+        "resources/authorities.py",
+        ("CA: a short life leaves time to confirm", "min(UNCONFIRMED_BEFORE_EXPIRY, shortest / 4)", "timedelta(0)"),
     ),
 )

@@ -1337,7 +1337,7 @@ spec:
                       description: The rotation that is under way. The annotation etcd-operator.dev/rotate-ca starts one.
                       type: object
                       properties:
-                        id: {type: string, description: The value of the annotation etcd-operator.dev/retire-ca that confirms it.}
+                        id: {type: string, description: The value of the annotation etcd-operator.dev/retire-ca that confirms it. Only in the third stage.}
                         stage:
                           description: TrustingBoth, ReissuingClients, WaitingForApplications, SwitchingServers or RetiringOld.
                           type: string

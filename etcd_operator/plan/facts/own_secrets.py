@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 def own_secrets(state: ClusterState) -> Certificates:
     """Return the observed Secrets. One that was put back to an earlier certificate is among the rejected ones."""
     found, ca = state.observed.certificates, state.cas.intact.get(state.identity.client_ca_secret)
-    if ca is not None and (problem := _old_copy(found.own_ca, ca.keys.ca)):
+    if ca is not None and (problem := _old_copy(found.own_ca, ca.keys.ca) or _is_above(found.own_ca, ca.keys.ca)):
         found = replace(found, own_ca=None, rejected={**found.rejected, "clientCASecretName": problem})
     if ca is not None and (problem := _old_copy(found.own_server, ca.keys.server)):
         found = replace(found, own_server=None, rejected={**found.rejected, "serverSecretName": problem})
@@ -39,6 +39,16 @@ def _old_copy(offered: Credential | None, used: Credential | None) -> str | None
     )
 
 
+def _is_above(offered: Credential | None, used: Credential) -> str | None:
+    issuers = {pki.key_id(each) for each in pki.certificates(used.chain + used.root)} - {pki.key_id(used.certificate)}
+    if offered is None or pki.key_id(offered.certificate) not in issuers:
+        return None
+    return (
+        f"Secret {offered.source}: it has issued the current CA, whose certificates would stay valid. Use a CA for "
+        "this cluster alone"
+    )
+
+
 def own_secret_blockers(state: ClusterState) -> Iterator[Blocker]:
     """Yield why a Secret that `spec.tls` names isn't used."""
     for field, problem in own_secrets(state).rejected.items():
@@ -48,9 +58,9 @@ def own_secret_blockers(state: ClusterState) -> Iterator[Blocker]:
 def first_keys(state: ClusterState, name: str) -> Start | None:
     """Return what the missing CA Secret `name` starts with; None while a user's Secret can't be used.
 
-    A new CA needs no rotation, so the annotation counts as handled.
+    A new CA needs no rotation, so the annotation counts as handled. A restore that has a kept CA needs no such Secret.
     """
     request, own = state.observed.cluster.meta.annotations.get(ROTATE_CA, ""), own_secrets(state)
     if name != state.identity.client_ca_secret:
         return Start(None, None, request)
-    return None if own.rejected else Start(own.own_ca, own.own_server, request)
+    return None if own.rejected and state.takeover.client_ca is None else Start(own.own_ca, own.own_server, request)

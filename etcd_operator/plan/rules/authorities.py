@@ -1,6 +1,7 @@
 """Renews and rotates CAs. It changes only their Secrets: other rules issue certificates and restart members.
 
-It runs only when no other rule has a step, so all Secrets have what the current stage asks for.
+A rotation goes on only when no other step writes a Secret or changes a member, so all Secrets have what the current
+stage asks for. A renewal waits for nothing.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from etcd_operator.plan.facts.rotation import (
     missing_proofs,
     outdated_client_secrets,
 )
-from etcd_operator.plan.model import ChangeCA, Patch, Plan
+from etcd_operator.plan.model import ChangeCA, Create, Delete, Patch, Plan
 from etcd_operator.plan.state import REQUEUE_SOON, wait
 from etcd_operator.resources.authorities import awaits_confirmation
 from etcd_operator.resources.ca_change import Copy, Move, Renew, Start, with_copies
@@ -32,8 +33,21 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_operator.observation.certificates import Authority
+    from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
     from etcd_operator.resources.ca_change import Change
+
+
+def concerns_certificates(step: Step) -> bool:
+    """Return whether a rotation must wait for this step. Others may be rejected indefinitely, while a CA expires."""
+    unrelated = {Kind.SERVICE, Kind.BUDGET, Kind.BACKUP, Kind.CLAIM}
+    return not (isinstance(step, Create | Patch | Delete) and step.kind in unrelated)
+
+
+def renew_cas(state: ClusterState) -> Plan | None:
+    """Renew a generated CA, or copy a user's renewed certificate; None if nothing is due."""
+    steps = tuple(step for name, ca in state.cas.intact.items() if (step := _renewal(state, name, ca)))
+    return _plan(state, steps) if steps else None
 
 
 def change_cas(state: ClusterState) -> Plan | None:
@@ -50,20 +64,27 @@ def _step(state: ClusterState, name: str, change: Change, why: str) -> ChangeCA:
     return ChangeCA(state.observed.secrets[name].meta, change, f"Secret {name}: {why}")
 
 
-def _without_proof(state: ClusterState, name: str, ca: Authority) -> ChangeCA | None:
-    """Return a change that takes nothing away that still works."""
-    now, own, is_client = state.observed.at, own_secrets(state), name == state.identity.client_ca_secret
+def _renewal(state: ClusterState, name: str, ca: Authority) -> ChangeCA | None:
+    own = own_secrets(state)
     copy = Copy(own.own_ca, own.own_server)
-    if is_client and with_copies(ca, copy) != ca:
+    if name == state.identity.client_ca_secret and with_copies(ca, copy) != ca:
         return _step(state, name, copy, "copying a renewed certificate")
+    if not ca.keys.ca.source and pki.renew_at(ca.keys.ca.certificate) <= state.observed.at < ca.keys.ca.expires_at:
+        return _step(state, name, Renew(), "renewing the CA with the same key")
+    return None
+
+
+def _without_proof(state: ClusterState, name: str, ca: Authority) -> ChangeCA | None:
+    """Return a change that takes nothing away that still works. A rotation makes a renewal needless."""
+    now, renewal = state.observed.at, _renewal(state, name, ca)
+    if renewal is not None and isinstance(renewal.change, Copy):
+        return renewal
     has_expired = ca.old_expires_at is not None and ca.old_expires_at <= now
     if has_expired and ca.stage is not None and ca.stage.number < Stage.SWITCHING.number:
         return _step(state, name, Move(Stage.SWITCHING), "the old certificate has expired, so the new one replaces it")
     if (start := _start(state, name, ca)) and _may_start(state) and _is_free(state, ca, start):
         return _step(state, name, start, "starting a rotation")
-    if not ca.keys.ca.source and pki.renew_at(ca.keys.ca.certificate) <= now < ca.keys.ca.expires_at:
-        return _step(state, name, Renew(), "renewing the CA with the same key")
-    return None
+    return renewal
 
 
 def _may_start(state: ClusterState) -> bool:

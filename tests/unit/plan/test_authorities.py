@@ -281,3 +281,27 @@ def test_a_user_can_accept_an_old_copy_while_the_cluster_hibernates():
     observed = written(_edited(having(hibernated(stage(6)), STABLE.secrets[CLIENT_CA]), {"generation": b"7"}))
     assert block_reasons(decide(observed)) == []
     assert is_signed(observed, A, "server.crt", ca_of(STABLE).keys.ca)
+
+
+def test_a_step_that_keeps_failing_stops_no_renewal():
+    assert ca_changes(without(later(STABLE, 2440), Kind.SECRET, CLIENT)) == {PEER_CA: Renew(), CLIENT_CA: Renew()}
+
+
+def test_a_budget_that_keeps_being_rejected_stops_no_rotation():
+    assert set(ca_changes(without(stage(1), Kind.BUDGET)).values()) == {Move(RotationStage.REISSUING)}
+
+
+def test_a_ca_that_was_renewed_with_a_clock_that_was_ahead_is_valid_afterwards():
+    certificate = ca_of(changed(later(STABLE, 2440))).keys.ca.certificate
+    assert pki.validity(certificate)[0] <= NOW
+    assert pki.renew_at(certificate) > NOW + 4800 * DAY
+
+
+def test_a_confirmation_before_the_third_stage_confirms_nothing():
+    assert "id" not in certificates(stage(2))["rotation"]
+    assert certificates(settled(changed(stage(2))))["rotation"]["needsConfirmation"]
+
+
+def test_members_that_run_with_a_replaced_ca_and_reject_the_operator_have_not_lost_their_quorum():
+    assert block_reasons(decide(not_responding(written(changed(later(STABLE, 2440)))))) == ["CAUnusable"]
+    assert block_reasons(decide(not_responding(STABLE))) == ["NoQuorum"]

@@ -174,3 +174,16 @@ def test_the_addresses_of_a_load_balancer_are_added_only_with_spec_service():
     assert names(observed) == names(STABLE)
     spec = replace(STABLE.cluster.spec, service=ServiceSettings.parse({"type": "LoadBalancer"}))
     assert names(with_spec(observed, spec)) - names(STABLE) == {"192.0.2.7", "lb.example.com"}
+
+
+def test_the_issuer_of_the_current_ca_cannot_replace_it():
+    observed = offering(with_ca(), ca=ROOT, root=ROOT, source="root")
+    assert (ca_changes(observed), block_reasons(decide(observed))) == ({}, ["TLSSecretUnusable"])
+
+
+def test_a_certificate_that_lives_a_few_days_leaves_time_for_the_confirmation():
+    first, second = (foreign("etcd", by=by, dns=["orders.shop.svc"], now=NOW, days=4) for by in (ROOT, OTHER_ROOT))
+    before = in_stage(6, offering(STABLE, server=first, root=ROOT))
+    waiting = asked(in_stage(3, offering(before, server=second, root=OTHER_ROOT)), RETIRE_CA, "")
+    assert certificates(waiting)["rotation"]["needsConfirmation"]
+    assert not certificates(replace(waiting, at=NOW + 3.5 * DAY))["rotation"]["needsConfirmation"]
