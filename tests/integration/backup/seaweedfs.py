@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from unittest.mock import patch
 
 from etcd_backup.errors import StoreError
 from etcd_backup.location import Location
@@ -91,7 +92,9 @@ def running(folder: Path, *, roles: Mapping[str, Any] | None = None) -> Iterator
 
 def _await_bucket(server: Server, log: Path) -> None:
     deadline = time.monotonic() + _DEADLINE
-    store = Store(Location(server.bucket, endpoint_url=server.url))
+    keys = {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY, "AWS_EC2_METADATA_DISABLED": "true"}
+    with patch.dict(os.environ, keys):  # without keys, the client would look for some on the network
+        store = Store(Location(server.bucket, endpoint_url=server.url))
     while True:
         try:
             store.list()
