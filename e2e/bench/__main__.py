@@ -19,6 +19,7 @@ from e2e.bench import (
     restore,
     rolls,
     rotate_ca,
+    rotate_user,
     scale,
 )
 from e2e.bench.backups import LocalScenario
@@ -42,6 +43,7 @@ SCENARIOS: dict[str, Scenario | LocalScenario] = {
     "node-lost": losses.NODE_LOST,
     "config-roll": rolls.CONFIG_ROLL,
     "rotate-ca": rotate_ca.SCENARIO,
+    "rotate-user": rotate_user.SCENARIO,
     "patch-upgrade": rolls.PATCH_UPGRADE,
     "upgrade": rolls.UPGRADE,
     "downgrade": rolls.DOWNGRADE,

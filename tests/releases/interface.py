@@ -123,6 +123,8 @@ def _commands():
         yield from _command(_module("etcd_backup.cli").app, "etcd-backup")
         for error in _module("etcd_backup.errors").BackupError.__subclasses__():
             yield f"etcd-backup exits with {error.exit_code} for {error.reason}"
+    if _exists("kubectl_etcd"):
+        yield from _command(_module("kubectl_etcd.cli").app, "kubectl-etcd")
     for module in filter(_exists, POD_COMMANDS):
         usage = subprocess.run([sys.executable, "-m", module, "--help"], capture_output=True, text=True, check=True)
         yield from (f"{module} {flag}" for flag in re.findall(r"(?<![\w-])--[a-z][a-z-]*[a-z]\b(?!-)", usage.stdout))

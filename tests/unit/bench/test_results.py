@@ -84,6 +84,7 @@ def test_each_scenario_has_the_intended_goals() -> None:
         "node-lost": (Goal("ratio", "≤", 2),),
         "config-roll": (Goal("ratio", "≤", 1.6), *quiet),
         "rotate-ca": (Goal("ratio", "≤", 1.3),),
+        "rotate-user": (Goal("failed_writes_per_rotation", "≤", 0),),
         "patch-upgrade": quiet,
         "upgrade": quiet,
         "downgrade": quiet,
