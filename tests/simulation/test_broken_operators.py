@@ -58,8 +58,8 @@ FAULTS = (
     Fault(
         "clients reach a member before bootstrap is disabled for it",
         objects,
-        "and _answers(state, member)\n        and bootstrap_disabled(state, member)\n",
-        "and _answers(state, member)\n",
+        "and not keeps_clients_out(state.observed)\n        and bootstrap_disabled(state, member)\n",
+        "and not keeps_clients_out(state.observed)\n",
         scenario_titled("create 3"),
         "may still bootstrap",
     ),
@@ -506,8 +506,8 @@ FAULTS = (
     Fault(
         "clients reach a restored cluster before two members have its data",
         restore,
-        "if len(membership.in_quorum) < min(2, state.spec.replicas):",
-        "if not membership.in_quorum:",
+        "if len(membership.in_quorum) < min(2, state.spec.replicas) or",
+        "if not membership.in_quorum or",
         scenario_titled("restored with 3 members"),
         "I15",
     ),
