@@ -193,6 +193,9 @@ def test_the_cluster_is_not_scaled_while_it_is_being_scaled() -> None:
     assert isinstance(choose_target(fault(Kind.SCALE), view(), [busy(Kind.KILL, "a")], NODES), Target)
 
 
+ALONE = {*RESTORES, Kind.FRAGMENT, Kind.FILL_UP, Kind.DAMAGE}
+"""These reserve all members, so that no other fault of a member begins."""
+
 SIGHTS = st.builds(
     lambda voters, healthy, nodes: view(
         voters=voters, healthy="".join(healthy), asked=len(voters),
@@ -206,7 +209,7 @@ SIGHTS = st.builds(
 
 @given(SIGHTS, st.lists(st.sampled_from(list(Kind)), max_size=8), st.floats(0, 1, exclude_max=True))
 def test_no_combination_of_faults_affects_the_quorum(observed: ClusterView, kinds: list[Kind], pick: float) -> None:
-    exceptions = {Kind.PARTITION_ALL, *RESTORES}
+    exceptions = {Kind.PARTITION_ALL, *ALONE}
     under_way: list[Target] = []
     for kind in kinds:
         found = choose_target(fault(kind, pick=pick), observed, under_way, NODES)
@@ -217,8 +220,8 @@ def test_no_combination_of_faults_affects_the_quorum(observed: ClusterView, kind
         assert not found.members or found.fault.kind in exceptions or observed.has_quorum_without(affected)
 
 
-@pytest.mark.parametrize("restore", sorted(RESTORES))
-def test_a_restore_begins_alone_and_only_faults_of_the_operator_begin_during_it(restore):
+@pytest.mark.parametrize("restore", sorted(ALONE))
+def test_a_restore_or_a_fault_of_the_data_begins_alone_and_only_faults_of_the_operator_begin_during_it(restore):
     for kind in Kind:
         assert isinstance(choose_target(fault(restore), view(), [busy(kind)], NODES), NotPossible)
         begins = isinstance(choose_target(fault(kind), view(), [busy(restore, *MEMBERS)], NODES), Target)
