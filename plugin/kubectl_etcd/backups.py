@@ -45,13 +45,22 @@ def is_own(cluster: Json, backup: Json) -> bool:
 
 def usable(cluster: Json, backups: list[Json]) -> list[Json]:
     """Return the cluster's complete backups, without those that failed their test or that the store has lost."""
-    # Each line of a check begins with the name or the path of a backup.
-    lost = {
-        line.partition(": ")[0] for each in backups for line in each["status"].get("storeCheck", {}).get("lost", ())
-    }
+    lost = _lost(backups)
     complete = (each for each in backups if each["status"].get("phase") == "Complete" and is_own(cluster, each))
     there = (each for each in complete if lost.isdisjoint({name_of(each), each["status"].get("path")}))
     return [each for each in there if result_of(each) != "Failed" and "path" in each["status"]]
+
+
+def is_lost(backup: Json, backups: list[Json]) -> bool:
+    """Return whether the check after one of the `backups` has reported this one."""
+    return not _lost(backups).isdisjoint({name_of(backup), backup["status"].get("path")})
+
+
+def _lost(backups: list[Json]) -> set[str]:
+    """Each line of a check begins with the name or the path of a backup."""
+    return {
+        line.partition(": ")[0] for each in backups for line in each["status"].get("storeCheck", {}).get("lost", ())
+    }
 
 
 def revisions_lost(health: Health, backup: Json) -> int | None:

@@ -9,6 +9,9 @@ import click
 from kubectl_etcd import options
 from kubectl_etcd.options import Command, connect
 
+_NEWEST = "(newest)"
+"""The value of --from-backup alone. No EtcdBackup can have this name."""
+
 
 @click.command(cls=Command)
 @options.name
@@ -42,7 +45,7 @@ def backup(
     "--from-backup",
     metavar="[BACKUP]",
     is_flag=False,
-    flag_value="latest",
+    flag_value=_NEWEST,
     help="An EtcdBackup, or a path in the store. Alone: the newest.",
 )
 @click.option("--before", metavar="TIME", help="The newest backup before this time, such as 2026-12-17T14:00Z or 2h.")
@@ -78,7 +81,7 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
         return
     restore.check_none_runs(kube, health.cluster)
     if source_flag == "backup":
-        wanted = flags["from_backup"] or restore_sources.LATEST
+        wanted = None if flags["from_backup"] == _NEWEST else flags["from_backup"]
         source = restore_sources.from_backup(kube, health, wanted, before=flags["before"], store=flags["store"])
     else:
         source = (restore_sources.undo if flags["undo"] else restore_sources.from_volumes)(kube, health, flags["claim"])
@@ -104,9 +107,10 @@ def _source_flag(flags: dict[str, Any]) -> str | None:
     """Return "backup", "volumes", or None without a source. Raises UsageError if flags contradict each other."""
     if "" in (flags["from_backup"], flags["before"]):
         raise click.UsageError("--from-backup or --before has an empty value: is a variable unset?")
+    options.check_values(*flags["stopped_node"], flags["claim"], flags["store"], flags["identity_secret"])
     backup = bool(flags["from_backup"] or flags["before"])
     sources = backup + flags["from_volumes"] + flags["undo"]
-    if sources > 1 or (flags["before"] and flags["from_backup"] not in {None, "latest"}):
+    if sources > 1 or (flags["before"] and flags["from_backup"] not in {None, _NEWEST}):
         raise click.UsageError("choose one source: --from-backup, --before, --from-volumes or --undo")
     if not backup and (flags["store"] or flags["identity_secret"] or flags["skip_hash_check"]):
         raise click.UsageError("--store, --identity-secret and --skip-hash-check need --from-backup or --before")

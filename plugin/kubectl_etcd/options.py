@@ -25,7 +25,15 @@ _PASSED_ON = {
 }
 
 
+def check_values(*values: str | None) -> None:
+    """Raise UsageError if an option has taken the next one as its value, as in `--store $UNSET --dry-run`."""
+    for value in values:
+        if value and value.startswith("-"):
+            raise click.UsageError(f"the option before {value!r} has no value: is a variable unset?")
+
+
 def _remember(context: click.Context, option: click.Parameter, values: tuple[str, ...]) -> None:
+    check_values(*values)
     if values:
         context.meta.setdefault(_FLAGS, {}).setdefault(option.opts[-1].removeprefix("--"), []).extend(values)
 

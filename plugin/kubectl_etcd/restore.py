@@ -31,9 +31,7 @@ def show_options(kube: Kube, health: Health, output: str | None) -> None:
     """Print each way with its loss and its command, or why it is closed."""
     ways: dict[str, Callable[[], Source]] = {
         "--from-volumes": lambda: restore_sources.from_volumes(kube, health, None),
-        "--from-backup": lambda: restore_sources.from_backup(
-            kube, health, restore_sources.LATEST, before=None, store=None
-        ),
+        "--from-backup": lambda: restore_sources.from_backup(kube, health, None, before=None, store=None),
         "--undo": lambda: restore_sources.undo(kube, health, None),
     }
     options = [_option(kube, health, flag, way) for flag, way in ways.items()]

@@ -11,13 +11,13 @@ from etcd_operator.resources.quantity import whole_number
 from kubectl_etcd import backups, clusters
 from kubectl_etcd.clusters import label, name_of
 from kubectl_etcd.errors import PluginError, nearest
+from kubectl_etcd.terminal import warn
 from kubectl_etcd.units import moment, seconds_of
 
 if TYPE_CHECKING:
     from kubectl_etcd.health import Health
     from kubectl_etcd.kube import Json, Kube
 
-LATEST = "latest"
 
 # Rounded from docs/benchmarks.md#restores.
 _BACKUP_SECONDS, _VOLUME_SECONDS, _SECONDS_PER_GIB = 25, 40, 30
@@ -33,14 +33,15 @@ class Source(NamedTuple):
     seconds: int
 
 
-def from_backup(kube: Kube, health: Health, wanted: str, *, before: str | None, store: str | None) -> Source:
-    """Return the source for the name of an EtcdBackup, a path or LATEST. Raises PluginError."""
+def from_backup(kube: Kube, health: Health, wanted: str | None, *, before: str | None, store: str | None) -> Source:
+    """Return the source for the name of an EtcdBackup or a path; for None, the newest backup. Raises PluginError."""
     cluster = health.cluster
     known = backups.read(kube, cluster)
-    matching = [each for each in known if wanted in {name_of(each), each["status"].get("path")}]
-    if wanted == LATEST and not matching:
+    if wanted is None:
         return _of_backup(kube, health, _newest(backups.usable(cluster, known), before, kube.now()), store)
-    if matching:
+    if matching := [each for each in known if wanted in {name_of(each), each["status"].get("path")}]:
+        if backups.is_lost(matching[-1], known):
+            warn(f"a check has found that the store has lost {name_of(matching[-1])}, so the restore may fail")
         return _of_backup(kube, health, matching[-1], store)
     if "/" not in wanted and store is None:
         hint = nearest(wanted, map(name_of, known))

@@ -17,7 +17,7 @@ BACKUPS = [
 LOST_QUORUM = {"without_pods": [FIRST, SECOND], "answers": {LEADER: answer(reads=False, has_leader=False)}}
 
 
-def _from_backup(wanted="latest", before=None, store=None):
+def _from_backup(wanted=None, before=None, store=None):
     return restore_sources.from_backup(FakeKube(etcdbackups=BACKUPS), a_health(), wanted, before=before, store=store)
 
 
@@ -119,3 +119,15 @@ def test_an_earlier_defragmentation_does_not_end_the_wait():
     saved = {"lastRequest": "old", "defragmentation": {"finishedAt": "2026-12-26T01:00:00Z"}}
     cluster = {"metadata": {}, "status": {"maintenance": saved}}
     assert (maintenance.progress(cluster, "new").share, maintenance.progress(cluster, "old").share) == (0, 1)
+
+
+def test_a_backup_named_latest_does_not_override_the_time():
+    kube = FakeKube(etcdbackups=[*BACKUPS, a_backup("latest", "07:00")])
+    for before, name in ((None, "/morning"), ("6h", "/night")):
+        source = restore_sources.from_backup(kube, a_health(), None, before=before, store=None)
+        assert source.spec["backup"]["path"].endswith(name)
+
+
+def test_a_named_backup_that_the_store_has_lost_gets_a_warning(capsys):
+    _from_backup("deleted")
+    assert "the store has lost deleted" in capsys.readouterr().err
