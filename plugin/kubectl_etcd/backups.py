@@ -67,6 +67,9 @@ def revisions_lost(health: Health, backup: Json) -> int | None:
     """Return how many revisions the cluster has beyond the backup; None if they can't be compared."""
     status = backup["status"]
     same = is_own(health.cluster, backup) and status.get("clusterID") == health.status.get("clusterID")
+    # After a rollback, the same revisions stand for other writes.
+    if rollback := health.status.get("membership", {}).get("rollback"):
+        same = same and "acceptedAt" in rollback and time_of(backup) >= rollback["acceptedAt"]
     if not same or health.revision is None or health.revision < status.get("revision", 0):
         return None
     return int(health.revision - status.get("revision", 0))

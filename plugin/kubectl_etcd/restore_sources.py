@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_operator.etcd.quorum import quorum
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, HELD, is_replaced
 from etcd_operator.resources.quantity import whole_number
 from kubectl_etcd import backups, clusters
 from kubectl_etcd.clusters import label, name_of
@@ -99,9 +99,11 @@ def from_volumes(kube: Kube, health: Health, claim: str | None) -> Source:
     names = _with_id(claims, cluster_id, claim)
     if not names:
         raise PluginError(f"no claim has data of cluster {cluster_id}: use --from-backup")
-    voters = [member for member in health.voters if member.name in names]
+    voters = [member for member in health.voters if member.name in ([claim] if claim else names)]
     answering = [member for member in voters if member.answer is not None]
-    if rolled_back:
+    if health.status.get("clusterID") and health.voters and not voters:
+        lost = "all writes since the member of that volume left the cluster, which may be long ago"
+    elif rolled_back:
         lost = "the writes since the rollback. Those that it dropped return if a volume has them"
     elif claim is None and health.voters and len(answering) >= quorum(len(health.voters)):
         lost = "nothing, if the logs of a majority can be read"
@@ -126,6 +128,8 @@ def undo(kube: Kube, health: Health, claim: str | None) -> Source:
     lost, first = "all writes since the last restore", health.status.get("restore", {}).get("newRevision")
     if first and health.revision is not None and health.revision >= first:
         lost += f", at least {health.revision - first:,} revisions"
+    if claim is not None:
+        lost += f"; also the earlier writes that {claim} lacks"
     return _of_volumes(health, "undo", cluster_id, names, claim, lost)
 
 
@@ -144,7 +148,9 @@ def _claims(kube: Kube, health: Health) -> list[Json]:
 
 
 def _with_id(claims: list[Json], cluster_id: str, wanted: str | None) -> list[str]:
-    names = [name_of(each) for each in claims if label(each, CLUSTER_ID) == cluster_id]
+    """Return the claims that the operator would use. One that a rollback has left behind counts only if it is named."""
+    own = (each for each in claims if label(each, CLUSTER_ID) == cluster_id)
+    names = [name_of(each) for each in own if wanted or HELD not in each["metadata"].get("annotations", {})]
     if wanted is not None and wanted not in names:
         raise PluginError(f'"{wanted}" is not a claim with data of cluster {cluster_id}.{nearest(wanted, names)}')
     return names

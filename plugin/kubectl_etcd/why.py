@@ -74,8 +74,10 @@ def _restores(kube: Kube, health: Health) -> Iterator[Finding]:
         name, status = clusters.name_of(restore), restore.get("status", {})
         if status.get("phase") not in FINAL_PHASES:
             words = f"EtcdRestore {name} is {status.get('phase', 'new')}: {status.get('message', 'it has not begun')}"
-            go_on = f'patch etcdrestore {name} --type=merge -p {{"spec":{{"paused":false}}}}'
-            command = go_on if restore["spec"].get("paused") else f"get etcdrestore {name} -o wide --watch"
+            command = f"get etcdrestore {name} -o wide --watch"
+            if restore["spec"].get("paused"):
+                command = f'patch etcdrestore {name} --type=merge -p {{"spec":{{"paused":false}}}}'
+                words += f". The command replaces the data, without asking. Lost: {status.get('lost', 'not known yet')}"
             yield Finding("Restore", words, urgent=False, commands=(command,), runbook="ClusterLost")
 
 

@@ -2,7 +2,8 @@
 
 import pytest
 
-from kubectl_etcd import backups, maintenance, restore, restore_sources
+from etcd_operator.resources.ownership import HELD
+from kubectl_etcd import backups, maintenance, restore, restore_sources, why
 from kubectl_etcd.errors import ForbiddenError, PluginError
 from tests.unit.plugin.recorded import CLUSTER_ID, FIRST, LEADER, SECOND, FakeKube, a_backup, a_health, answer, objects
 
@@ -131,3 +132,42 @@ def test_a_backup_named_latest_does_not_override_the_time():
 def test_a_named_backup_that_the_store_has_lost_gets_a_warning(capsys):
     _from_backup("deleted")
     assert "the store has lost deleted" in capsys.readouterr().err
+
+
+def test_the_retained_volume_of_a_former_member_lacks_more_than_the_last_writes():
+    claims = objects()["PersistentVolumeClaim"]
+    claims[1]["metadata"]["name"] = "orders-gone"
+    for there, claim in ((claims, "orders-gone"), (claims[1:2], None)):
+        source = restore_sources.from_volumes(FakeKube(persistentvolumeclaims=there), a_health(**LOST_QUORUM), claim)
+        assert "may be long ago" in source.lost
+
+
+def test_a_volume_that_a_rollback_has_left_behind_is_used_only_by_name():
+    claim = objects()["PersistentVolumeClaim"][0]
+    claim["metadata"]["annotations"] = {HELD: "true"}
+    kube, health = FakeKube(persistentvolumeclaims=[claim]), a_health(**LOST_QUORUM)
+    with pytest.raises(PluginError, match="no claim has data"):
+        restore_sources.from_volumes(kube, health, None)
+    assert restore_sources.from_volumes(kube, health, LEADER).spec["volumes"]["claimName"] == LEADER
+
+
+def test_an_undo_from_one_claim_may_also_lose_earlier_writes():
+    found = objects()
+    found["EtcdCluster"]["status"] |= {"clusterID": "c3", "membership": {"replaced": [{"clusterID": CLUSTER_ID}]}}
+    kube = FakeKube(persistentvolumeclaims=found["PersistentVolumeClaim"])
+    assert f"earlier writes that {FIRST} lacks" in restore_sources.undo(kube, a_health(found), FIRST).lost
+
+
+@pytest.mark.parametrize(("accepted", "lost"), [(None, None), ("09:00", None), ("07:00", 10)])
+def test_revisions_are_not_compared_across_a_rollback(accepted, lost):
+    found = objects()
+    rollback = {"expectedRevision": 900} | ({"acceptedAt": f"2026-12-26T{accepted}:00Z"} if accepted else {})
+    found["EtcdCluster"]["status"]["membership"]["rollback"] = rollback
+    assert backups.revisions_lost(a_health(found), a_backup("morning", "08:00", 40)) == lost
+
+
+def test_the_command_that_continues_a_paused_restore_comes_with_its_loss(capsys, monkeypatch):
+    monkeypatch.setattr(why.healths, "read", lambda *_: a_health())
+    paused = {"metadata": {"name": "back"}, "spec": {"clusterName": "orders", "paused": True}}
+    why.show(FakeKube(etcdrestores=[paused | {"status": {"lost": "writes after 02:00"}}]), "orders", None)
+    assert "replaces the data, without asking. Lost: writes after 02:00" in capsys.readouterr().out
