@@ -50,17 +50,27 @@ def of_nodes(
         health = healths.ask(kube, cluster, operator, pods)
         if health.unasked:
             warn(f"the state of {health.name}'s members is from the operator's status: {health.unasked}")
-        if health.has_quorum is None:
-            predictions.append(_unknown(health))
-        elif not any(member.name in here for member in health.voters):
-            steps = [f"Only members that don't vote are there: {', '.join(here)}."]
-            predictions.append(Prediction(cluster, Outcome.UNCHANGED, steps, {"members": here}))
+        if (prediction := _without_voters(health, here)) is not None:
+            predictions.append(prediction)
         elif drain:
             movable = {member: what_if_nodes.can_move(kube, namespace_of(cluster), member, others) for member in here}
             predictions.append(what_if_nodes.drain(health, chosen, movable))
         else:
             predictions.append(what_if_nodes.lose(health, chosen))
     return predictions
+
+
+def _without_voters(health: Health, here: list[str]) -> Prediction | None:
+    """Return the prediction if there are no voters to count: they are unknown, or none is among `here`."""
+    if health.has_quorum is None:
+        return _unknown(health)
+    if unlisted := sorted(set(here) - {member.name for member in health.members}):
+        steps = [f"The status doesn't list {', '.join(unlisted)}, so it is unknown whether a voter is there."]
+        return Prediction(health.cluster, Outcome.UNKNOWN, steps, {"members": here})
+    if not any(member.name in here for member in health.voters):
+        steps = [f"Only members that don't vote are there: {', '.join(here)}."]
+        return Prediction(health.cluster, Outcome.UNCHANGED, steps, {"members": here})
+    return None
 
 
 def of_fields(kube: Kube, name: str, spec: Json) -> list[Prediction]:
@@ -111,7 +121,11 @@ def _of_spec(kube: Kube, health: Health, new: Json) -> Prediction:
 
     if health.has_quorum is None:
         return _unknown(health)
-    return what_if_spec.predict(observed.read(kube, health), health.cluster, new)
+    found = what_if_spec.predict(observed.read(kube, health), health.cluster, new)
+    if found.outcome is Outcome.APPLIES and health.operator.running is False:
+        steps = [*found.steps, "None of this happens until the operator is back."]
+        return found._replace(outcome=Outcome.BLOCKED, steps=steps)
+    return found
 
 
 def _unknown(health: Health) -> Prediction:

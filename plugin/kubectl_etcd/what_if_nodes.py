@@ -81,6 +81,16 @@ def drain(health: Health, nodes: Collection[str], movable: Mapping[str, bool | N
     recreates = not health.cluster["spec"].get("paused") and health.operator.running is not False
     staying = [member for member in going if not (recreates and movable.get(member.name))]
     details: Json = {"members": [member.name for member in hit]}
+    # The budget knows only Pods: it counts a ready one whose member is unhealthy, and protects none without the label.
+    working = {member.name for member in hit if member.voter and member.healthy}
+    unprotected = working - (serving if spare < 0 else ready)
+    left = health.healthy - len(unprotected) - min(len(working & ready), max(spare, 0))
+    if left < needed <= health.healthy:
+        steps = [
+            f"The disruption budget allows evictions that leave {left} healthy, and {needed} voters are needed.",
+            "It counts ready Pods, which are not the healthy members now. Wait until all members are healthy.",
+        ]
+        return Prediction(health.cluster, Outcome.LOSES_QUORUM, steps, details | {"healthyAfter": left})
     # A member that can't start elsewhere uses up the budget, so it must be the last one, in any order.
     hangs = len(going) > spare and (spare <= 0 or len(staying) >= spare)
     if (going and hangs) or (spare < 0 and any(member.name in serving and not member.stopped for member in hit)):
@@ -95,7 +105,6 @@ def drain(health: Health, nodes: Collection[str], movable: Mapping[str, bool | N
         ]
         unsure = spare > 0 and recreates and any(movable.get(member.name) is None for member in staying)
         return Prediction(health.cluster, Outcome.UNKNOWN if unsure else Outcome.DRAIN_WAITS, steps, details)
-    left = max(health.healthy - sum(member.healthy for member in hit), min(needed, health.healthy))
     steps = (
         ["Leadership moves to another member."] if any(member.leader for member in hit) and health.has_quorum else []
     )

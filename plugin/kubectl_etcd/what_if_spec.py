@@ -40,18 +40,30 @@ _OF_THE_SPEC = frozenset(
 """The blockers that a change of the spec can cause or meet, and that can be judged without Secrets."""
 
 _NEED_SECRETS = ("spec.tls.clientCASecretName", "spec.tls.serverSecretName")
+_ADMIT_CLIENTS = ("spec.auth", "spec.networkPolicy")
 
 
 def predict(observed: Observation, old: Json, new: Json) -> Prediction:
     """Predict what the operator does if the EtcdCluster `old` becomes `new`."""
     changes = list(differences(old["spec"], new["spec"]))
-    details: Json = {"changes": changes, "adds": 0, "removes": [], "replaces": [], "restarts": [], "blocked": []}
+    details: Json = {
+        "changes": changes,
+        "adds": 0,
+        "removes": [],
+        "replaces": [],
+        "expands": [],
+        "restarts": [],
+        "blocked": [],
+    }
     if not changes:
         return Prediction(old, Outcome.UNCHANGED, ["The spec stays as it is."], details)
     state = state_with(observed, {**new, "status": old.get("status", {})})
     outcome, steps = _as_a_whole(state, details) or _consequences(state, details)
     if outcome is Outcome.APPLIES and any(line.startswith(_NEED_SECRETS) for line in changes):
         words = "Another CA or server certificate may start a rotation. That depends on Secrets, which aren't read."
+        return Prediction(old, Outcome.UNKNOWN, [*changes, *steps, words], details)
+    if outcome is Outcome.APPLIES and any(line.startswith(_ADMIT_CLIENTS) for line in changes):
+        words = "This changes who may connect. Whether it locks out an application is unknown."
         return Prediction(old, Outcome.UNKNOWN, [*changes, *steps, words], details)
     if not steps:
         steps = ["No member restarts, joins or leaves."]
@@ -107,6 +119,8 @@ def _consequences(state: ClusterState, details: Json) -> tuple[Outcome, list[str
         ]
     if details["restarts"] and spec.replicas == 1:
         return Outcome.INTERRUPTS, [*steps, "Clients can't connect while the only member restarts."]
+    if details["expands"] and spec.replicas == 1 and spec.etcd.quota == "auto":
+        return Outcome.INTERRUPTS, [*steps, "If the only member restarts for that, clients can't connect meanwhile."]
     return Outcome.APPLIES, steps
 
 
@@ -178,6 +192,7 @@ def _volumes(state: ClusterState, details: Json) -> Iterator[str]:
         for name in voters
         if name in claims and is_too_small(state, claims[name]) and not volume_mismatch(state, name)
     ]
+    details["expands"] = growing
     if growing:
         unsure = " if their StorageClass allows it" if isinstance(state.observed.classes, Unknown) else ""
         yield f"Kubernetes expands the volumes of {', '.join(growing)}{unsure}."

@@ -4,7 +4,8 @@ from copy import deepcopy
 
 import pytest
 
-from kubectl_etcd import observed, what_if_nodes, what_if_spec
+from etcd_operator.resources.ownership import SERVING
+from kubectl_etcd import observed, what_if, what_if_nodes, what_if_spec
 from kubectl_etcd.errors import ForbiddenError, PluginError
 from tests.unit.plugin.recorded import DOWN, FIRST, LEADER, NODE_OF, SECOND, SILENT, FakeKube, a_health, answer, objects
 
@@ -14,10 +15,10 @@ def _node(name, zone="a", **spec):
     return {"metadata": about, "spec": spec, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}
 
 
-def _predict(answers=None, zones="abc", **changes):
+def _predict(answers=None, zones="abc", classes=(), **changes):
     found = objects()
     nodes = [_node(name, zone) for name, zone in zip(NODE_OF.values(), zones, strict=True)]
-    kube = FakeKube(persistentvolumeclaims=found["PersistentVolumeClaim"], nodes=nodes)
+    kube = FakeKube(persistentvolumeclaims=found["PersistentVolumeClaim"], nodes=nodes, storageclasses=classes)
     old, new = found["EtcdCluster"], deepcopy(found["EtcdCluster"])
     for key, value in changes.items():
         new["spec"][key] = new["spec"].get(key, {}) | value if isinstance(value, dict) else value
@@ -132,3 +133,43 @@ def test_a_volume_moves_only_to_a_schedulable_node_that_its_affinity_allows():
 def test_a_mistyped_zone_is_an_error_and_not_a_harmless_loss():
     with pytest.raises(PluginError, match='Did you mean "eu-west-1a"'):
         what_if_nodes.selected([_node("one", "eu-west-1a")], [], ["eu-west1a"])
+
+
+def test_a_drain_takes_the_quorum_if_the_budget_counts_an_unhealthy_member():
+    found = what_if_nodes.drain(a_health(answers={SECOND: SILENT}), [NODE_OF[FIRST]], {FIRST: True})
+    assert (found.outcome, found.details["healthyAfter"]) == ("LosesQuorum", 1)
+
+
+def test_a_drain_takes_the_quorum_if_the_budget_does_not_protect_the_member():
+    health = a_health(without_pods=[SECOND])
+    del health.pods[FIRST]["metadata"]["labels"][SERVING]
+    assert what_if_nodes.drain(health, [NODE_OF[FIRST]], {FIRST: True}).outcome == "LosesQuorum"
+
+
+def test_members_that_the_status_lacks_are_not_taken_for_learners():
+    found = objects()
+    del found["EtcdCluster"]["status"]
+    kube = FakeKube(etcdclusters=[found["EtcdCluster"]], pods=found["Pod"], nodes=[*map(_node, NODE_OF.values())])
+    (prediction,) = what_if.of_nodes(kube, None, everywhere=True, drain=False, nodes=[], zones=["a"])
+    assert prediction.outcome == "Unknown"
+
+
+def test_a_change_waits_for_an_operator_that_is_down(monkeypatch):
+    found = objects()
+    monkeypatch.setattr(what_if.healths, "read", lambda *_: a_health(found, operator=DOWN))
+    kube = FakeKube(persistentvolumeclaims=found["PersistentVolumeClaim"])
+    kube.patch = lambda _resource, old, patch, **_: old | {"spec": old["spec"] | patch["spec"]}
+    assert what_if.of_fields(kube, "orders", {"replicas": 5})[0].outcome == "Blocked"
+
+
+@pytest.mark.parametrize(
+    "changes", [{"auth": {"enabled": True, "defaultClient": "None"}}, {"networkPolicy": {"clients": []}}]
+)
+def test_a_change_that_may_lock_clients_out_is_not_called_harmless(changes):
+    assert _predict(**changes).outcome == "Unknown"
+
+
+@pytest.mark.parametrize(("replicas", "outcome"), [(1, "Interrupts"), (3, "Applies")])
+def test_a_larger_volume_may_restart_the_only_member(replicas, outcome):
+    classes = [{"metadata": {"name": "folders"}, "allowVolumeExpansion": True}]
+    assert _predict(classes=classes, replicas=replicas, storage={"size": "2Gi"}).outcome == outcome
