@@ -97,10 +97,16 @@ class Health(NamedTuple):
 
     @property
     def alarms(self) -> list[str]:
-        """The alarms of etcd."""
+        """The alarms of etcd. A member names only one, so only "none" refutes those of the status."""
         said = [clusters.condition(self.cluster, kind).get("message", "") for kind in ("Available", "Degraded")]
         reported = [name for name in ("CORRUPT", "NOSPACE") if any(name in message for message in said)]
-        return sorted({alarm for answer in self.answers for alarm in answer.alarms}) if self.answers else reported
+        seen = {alarm for answer in self.answers for alarm in answer.alarms}
+        return [] if self.knows_alarms and not seen else sorted({*seen, *reported})
+
+    @property
+    def knows_alarms(self) -> bool:
+        """Whether a member has answered the request for alarms."""
+        return any(answer.knows_alarms for answer in self.answers)
 
     @property
     def revision(self) -> int | None:

@@ -65,7 +65,8 @@ def defragment(kube: Kube, name: str, *, wait: bool, timeout: float) -> None:
     )
     freed = current()["status"]["maintenance"]["defragmentation"].get("freedBytes", 0)
     say(Styled("Defragmented.", GOOD), f" {size(freed)} were freed on all members together.")
-    if "NOSPACE" in health.alarms and "maintenance" not in health.cluster["spec"]:
+    # `alarm disarm` clears CORRUPT, too.
+    if health.alarms == ["NOSPACE"] and "maintenance" not in health.cluster["spec"]:
         say("To clear NOSPACE: ", clusters.typed(kube, health.cluster, "etcd", "ctl", name, "--", "alarm", "disarm"))
 
 

@@ -35,6 +35,7 @@ class Answer(NamedTuple):
     revision: int = 0
     applied: int = 0
     alarms: tuple[str, ...] = ()
+    knows_alarms: bool = True
 
 
 def ask(kube: Kube, namespace: str, members: Iterable[str]) -> dict[str, Answer | ApiError]:
@@ -70,4 +71,5 @@ def parse(metrics: str | ApiError, read: str | ApiError, health: str | ApiError)
         revision=gauge("debugging_mvcc_current_revision"),
         applied=gauge("server_proposals_applied_total"),
         alarms=tuple(re.findall(r"ALARM (\w+)", str(health))),
+        knows_alarms=isinstance(health, str) or '"health"' in str(health),
     )

@@ -39,7 +39,7 @@ def show_one(kube: Kube, health: Health, output: str | None) -> None:
         ("Database", _database(health)),
         (
             "Alarms",
-            Styled(", ".join(health.alarms), BAD) if health.alarms else "none" if health.answers else "none known",
+            Styled(", ".join(health.alarms), BAD) if health.alarms else "none" if health.knows_alarms else "none known",
         ),
         ("Backup", _backup(health, kube.now())),
         ("Operator", _plan(health.status.get("plan"))),
@@ -193,6 +193,7 @@ def _member_row(member: Member) -> tuple[Part, ...]:
 def _cluster_row(health: Health, now: datetime) -> tuple[Part, ...]:
     found, tested = findings(health), health.status.get("backup", {}).get("lastTested")
     reasons = ", ".join(dict.fromkeys(each.reason for each in found))
+    nothing = Styled("no", DIM) if health.operator.running and not health.is_behind else Styled("not known", WARN)
     return (
         clusters.namespace_of(health.cluster),
         health.name,
@@ -201,5 +202,5 @@ def _cluster_row(health: Health, now: datetime) -> tuple[Part, ...]:
         "-" if health.may_fail is None else str(health.may_fail),
         health.status.get("version", "-"),
         f"{age(tested['time'], now)} ago" if tested else "-",
-        Styled(reasons, BAD if any(each.urgent for each in found) else WARN) if found else Styled("no", DIM),
+        Styled(reasons, BAD if any(each.urgent for each in found) else WARN) if found else nothing,
     )

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from kubectl_etcd import operator_state, probe
+from kubectl_etcd import maintenance, operator_state, probe, status
 from kubectl_etcd.errors import ApiError, ForbiddenError
 from kubectl_etcd.findings import findings
 from tests.unit.plugin.recorded import (
@@ -105,3 +105,47 @@ def test_the_lease_says_whether_the_operator_runs(leases, running):
     state = operator_state.read(FakeKube(leases=leases))
     assert state.running is running
     assert ("the status may be old" in state.message) is (not running)
+
+
+def _with_alarms(words):
+    found = objects()
+    found["EtcdCluster"]["status"]["conditions"] = [
+        {"type": "Degraded", "status": "True", "reason": "AlarmRaised", "message": words}
+    ]
+    return found
+
+
+@pytest.mark.parametrize(
+    ("said", "phase", "alarms"),
+    [
+        (SILENT, "Degraded", ["CORRUPT"]),
+        (ApiError('{"health":"false","reason":"ALARM NOSPACE"}'), "Degraded", ["CORRUPT", "NOSPACE"]),
+        ('{"health":"true"}', "Running", []),
+    ],
+)
+def test_only_an_answer_without_alarms_refutes_a_reported_one(said, phase, alarms):
+    parsed = probe.parse('#\netcd_server_version{server_version="3.6.16"} 1\n', "ok", said)
+    health = a_health(_with_alarms("etcd has raised CORRUPT"), answers=dict.fromkeys(NODE_OF, parsed))
+    assert (health.phase, health.alarms) == (phase, alarms)
+
+
+@pytest.mark.parametrize(("reported", "advised"), [("NOSPACE", True), ("CORRUPT, NOSPACE", False)])
+def test_disarming_is_not_advised_while_data_is_corrupt(reported, advised, capsys, monkeypatch):
+    found = _with_alarms(reported)
+    found["EtcdCluster"]["status"]["maintenance"] = {"lastRequest": "now", "defragmentation": {"finishedAt": "now"}}
+    health = a_health(found, answers={FIRST: answer(alarms=("NOSPACE",))})
+    monkeypatch.setattr(maintenance.healths, "read", lambda *_: health)
+    monkeypatch.setattr(maintenance, "annotate", lambda *_: "now")
+    maintenance.defragment(FakeKube(etcdclusters=[health.cluster]), "orders", wait=True, timeout=1)
+    assert ("alarm disarm" in capsys.readouterr().out) is advised
+
+
+@pytest.mark.parametrize(
+    ("operator", "generation", "words"), [(UP, 1, "no"), (DOWN, 1, "not known"), (UP, 2, "not known")]
+)
+def test_an_old_status_does_not_say_that_no_one_is_needed(operator, generation, words, capsys):
+    found = objects()
+    found["EtcdCluster"]["metadata"]["generation"] = generation
+    found["EtcdCluster"]["status"]["phase"] = "Restoring"
+    status.show_many(FakeKube(), [a_health(found, operator=operator)], None, everywhere=False)
+    assert capsys.readouterr().out.endswith(f"  {words}\n")
