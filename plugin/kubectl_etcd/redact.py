@@ -9,8 +9,18 @@ from typing import Any
 REDACTED = "REDACTED"
 
 _OWN_CONTAINERS = frozenset({"etcd", "etcd-version", "start-check"})
+_FREE_FORM = frozenset(
+    {
+        ("env", "value"),
+        ("terminated", "message"),
+        ("httpHeaders", "value"),
+        ("csi", "volumeAttributes"),
+        ("flexVolume", "options"),
+    }
+)
 _SENSITIVE = re.compile(r"token|password|secret|credential", re.IGNORECASE)
-_URL_USER = re.compile(r"(?<=://)[^/\s@]+@")
+_URL_USER = re.compile(r"(?<=://)[^/\s]+@")
+_URL_QUERY = re.compile(r"""(://[^\s?"]+\?)[^\s"\\]+""")
 _LOG_FIELDS = re.compile(
     r"level|ts|logger|caller|msg|error|took|duration|expected-duration|.*(member|peer|cluster|leader)-id"
     r"|.*(index|term|revision|version|size|size-bytes)"
@@ -38,16 +48,14 @@ def _is_secret(parent: dict[str, Any], key: str, name: str) -> bool:
         )
     if key in {"containers", "initContainers", "ephemeralContainers"} and parent.get("name") not in _OWN_CONTAINERS:
         return name not in {"name", "image", "resources", "restartPolicy"}
-    return (key, name) in {("env", "value"), ("terminated", "message")} or (
-        key == "extraArgs" and bool(_SENSITIVE.search(name))
-    )
+    return (key, name) in _FREE_FORM or (key == "extraArgs" and bool(_SENSITIVE.search(name)))
 
 
 def _text(text: str, key: str) -> str:
     flag, equals, _ = text.partition("=")
     if key == "args" and equals and _SENSITIVE.search(flag) and flag != "--initial-cluster-token":
         return f"{flag}={REDACTED}"
-    return _URL_USER.sub(f"{REDACTED}@", text)
+    return _URL_QUERY.sub(rf"\1{REDACTED}", _URL_USER.sub(f"{REDACTED}@", text))
 
 
 def etcd_log(text: str) -> str:
@@ -60,4 +68,10 @@ def _log_line(line: str) -> str:
         fields = dict(json.loads(line))
     except (ValueError, TypeError):
         return f"{REDACTED}: a panic" if line.startswith("panic:") else REDACTED
-    return json.dumps({name: value for name, value in fields.items() if _LOG_FIELDS.fullmatch(name)})
+    return json.dumps({name: redacted(value) for name, value in fields.items() if _LOG_FIELDS.fullmatch(name)})
+
+
+def operator_log(text: str, namespace: str, cluster: str) -> str:
+    """Return the operator's lines about one cluster. The others concern other users."""
+    marks = (f'"namespace": "{namespace}"', f'"cluster": "{cluster}"')
+    return "".join(f"{redacted(line)}\n" for line in text.splitlines() if all(mark in line for mark in marks))

@@ -14,7 +14,7 @@ from kubectl_etcd.background import begin
 from kubectl_etcd.clusters import name_of, namespace_of
 from kubectl_etcd.errors import ApiError, PluginError
 from kubectl_etcd.kube import attempt
-from kubectl_etcd.redact import etcd_log, redacted
+from kubectl_etcd.redact import etcd_log, operator_log, redacted
 from kubectl_etcd.terminal import clean_lines, say, serialized, warn
 
 if TYPE_CHECKING:
@@ -127,9 +127,5 @@ def _operator(kube: Kube, health: Health) -> str:
 
 
 def _operator_log(kube: Kube, health: Health) -> str:
-    """Return the lines about this cluster. The others concern other users."""
     logs = (kube.log(namespace_of(pod), name_of(pod), tailLines="20000") for pod in _operator_pods(kube, health))
-    marks = (f'"{namespace_of(health.cluster)}"', f'"{health.name}"')
-    return "".join(
-        f"{redacted(line)}\n" for log in logs for line in log.splitlines() if all(mark in line for mark in marks)
-    )
+    return "".join(operator_log(log, namespace_of(health.cluster), health.name) for log in logs)

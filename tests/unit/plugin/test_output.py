@@ -11,7 +11,7 @@ import yaml
 from kubectl_etcd import early, terminal
 from kubectl_etcd.__main__ import run
 from kubectl_etcd.kubectl import Kubectl
-from kubectl_etcd.redact import etcd_log, redacted
+from kubectl_etcd.redact import etcd_log, operator_log, redacted
 from tests.unit.plugin.recorded import objects
 
 ROOT = Path(__file__).parents[3]
@@ -116,3 +116,23 @@ def test_a_kubectl_that_was_started_with_other_flags_is_never_used(monkeypatch):
     monkeypatch.setattr(early, "_started", [started])
     assert (early.take(flags[:1], "shop"), early.take(flags, None)) == (None, None)
     assert early.take(flags, "shop") is started
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        "https://me:p@hunter2@s3.example.com/a",
+        'Get "https://s3.example.com/a?X-Amz-Signature=hunter2": EOF',
+        {"volumes": [{"csi": {"volumeAttributes": {"token": "hunter2"}}}]},
+        {"volumes": [{"flexVolume": {"options": {"password": "hunter2"}}}]},
+        {"httpGet": {"httpHeaders": [{"name": "Authorization", "value": "hunter2"}]}},
+    ],
+)
+def test_a_report_has_no_credentials_in_addresses_volumes_or_headers(value):
+    assert "hunter2" not in json.dumps(redacted(value)) + etcd_log(json.dumps({"error": value}))
+
+
+def test_a_report_has_no_log_lines_of_other_clusters():
+    pairs = (("shop", "shop"), ("shop", "orders"), ("bank", "shop"))
+    lines = [json.dumps({"namespace": namespace, "cluster": name}) for namespace, name in pairs]
+    assert operator_log("\n".join(lines), "shop", "shop") == f"{lines[0]}\n"
