@@ -9,10 +9,12 @@ import sys
 
 from kubectl_etcd import early
 
+_ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
+
 
 def main() -> None:
     """Run the command that `sys.argv` names."""
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+    for number in _ENDING:
         signal.signal(number, _end)
     gc.set_threshold(50_000)  # collections during the imports find nothing
     try:
@@ -50,6 +52,8 @@ def run(arguments: list[str]) -> int:
 
 def _end(number: int, _frame: object) -> None:
     """End with the exit code of a signal, after kubectl's processes have been stopped."""
+    for each in _ENDING:  # a second Ctrl-C would interrupt the removal of a key
+        signal.signal(each, signal.SIG_IGN)
     sys.exit(128 + number)
 
 

@@ -27,7 +27,7 @@ def guess(arguments: list[str]) -> tuple[list[str], str | None]:
 
 def start(arguments: list[str]) -> None:
     """Start kubectl if this looks like `status`. A failure is reported when the command starts it again."""
-    if "status" in arguments and {"-h", "--help", "__complete"}.isdisjoint(arguments):
+    if "status" in arguments and {"-h", "--help", "__complete", "--"}.isdisjoint(arguments):
         from kubectl_etcd.errors import PluginError
         from kubectl_etcd.kubectl import Kubectl
 

@@ -16,11 +16,11 @@ import sys
 import tempfile
 import threading
 from pathlib import Path
-from typing import IO, TYPE_CHECKING
+from typing import IO, TYPE_CHECKING, TextIO
 
 from kubectl_etcd import clusters
 from kubectl_etcd.errors import PluginError, nearest
-from kubectl_etcd.terminal import clean_lines
+from kubectl_etcd.terminal import clean_lines, warn
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -63,13 +63,15 @@ def command(kube: Kube, health: Health, member: str, *, local: bool, stdin: bool
         program = shutil.which("etcdctl")
         if program is None:
             raise PluginError("etcdctl is not in PATH. For this cluster it must run on your machine: install it")
+        if mode != "Mutual":
+            warn(f"{health.name} needs no client certificate: until this ends, all users of this machine can reach it")
         files = _operators_files(kube, health) if scheme == "https" else []
         # The user's certificate doesn't name 127.0.0.1. Kubernetes has already proved which Pod is at the other end.
         files += ["--insecure-skip-tls-verify"] if users_server else []
         return [program, f"--endpoints={scheme}://127.0.0.1:{_forward(kube, namespace, member)}", *files]
     files = [f"--cacert={_IN_POD}/client-ca.crt"] if scheme == "https" else []
     files += [f"--cert={_IN_POD}/server.crt", f"--key={_IN_POD}/server.key"] if mode == "Mutual" else []
-    run = ["kubectl", *kube.kubectl.flags, "exec", f"--namespace={namespace}", member, "--container=etcd"]
+    run = ["kubectl", *kube.kubectl.flags, "exec", f"--namespace={namespace}", f"pod/{member}", "--container=etcd"]
     # Without --endpoints, etcdctl asks its own Pod, and the user can name other members.
     return [*run, *(["--stdin"] if stdin else []), "--", "etcdctl", *files]
 
@@ -111,10 +113,10 @@ def run(line: Sequence[str]) -> int:
     return code if code >= 0 else 128 - code
 
 
-def _relay(source: IO[bytes], target: IO[str]) -> None:
+def _relay(source: IO[bytes], target: TextIO) -> None:
     decoder = codecs.getincrementaldecoder("utf-8")("backslashreplace")
     while chunk := os.read(source.fileno(), 65536):
-        target.write(clean_lines(decoder.decode(chunk)))
+        target.buffer.write(clean_lines(decoder.decode(chunk)).encode(target.encoding, "backslashreplace"))
         target.flush()
 
 

@@ -57,6 +57,8 @@ class Kubectl(ExitStack):
             process = subprocess.Popen(["kubectl", *self.flags, *arguments], **streams)  # noqa: S603, S607
         except FileNotFoundError:
             raise PluginError("kubectl is not in PATH: the plugin sends its requests through it") from None
+        except OSError as error:
+            raise PluginError(f"can't run kubectl: {error.strerror}") from None
         self.callback(_stop, process)
         return process
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.restore import FINAL_PHASES
@@ -51,7 +52,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
 def _of_operator(kube: Kube, health: Health) -> Iterator[Json]:
     lease, flags = health.operator.lease, kube.kubectl.flags
     where = ("-n", clusters.namespace_of(lease)) if lease else ("-A",)
-    look = " ".join(("kubectl get pods -l app.kubernetes.io/name=etcd-operator", *where, *flags))
+    look = shlex.join(("kubectl", "get", "pods", "-l", "app.kubernetes.io/name=etcd-operator", *where, *flags))
     entry = {"urgent": True, "commands": [look], "runbook": ""}
     if health.operator.running is False:
         yield {
