@@ -90,7 +90,7 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
     )
     of_backup = _given(identitySecretName=flags["identity_secret"], skipHashCheck=flags["skip_hash_check"])
     body = restore.manifest(kube, health, source, settings=settings, of_backup=of_backup)
-    restore.describe(health, source, body)
+    restore.describe(health, source, body, kube.kubectl.context())
     if flags["dry_run"]:
         if output:
             terminal.document(body, output)

@@ -83,6 +83,14 @@ class Kubectl(ExitStack):
                 self._namespace = found or "default"
             return self._namespace
 
+    def context(self) -> str:
+        """Return the name of the context; empty if there is none, or if --cluster overrides its server."""
+        if any(flag.startswith("--cluster=") for flag in self.flags):
+            return ""
+        streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
+        lookup = self.start("config", "view", "--minify", "--output=jsonpath={.current-context}", **streams)
+        return lookup.communicate()[0].decode(errors="replace").strip()
+
     def _relay_prompts(self) -> None:
         """Show what a credential plugin says, such as where to log in. Failed requests are reported elsewhere."""
         try:

@@ -115,15 +115,16 @@ def _with_key(kube: Kube, cluster: Json, backup: Json) -> Json:
     return backup
 
 
-def describe(health: Health, source: Source, restore: Json) -> None:
-    """Print what the restore will do, to standard error."""
+def describe(health: Health, source: Source, restore: Json, context: str) -> None:
+    """Print what the restore will do, to standard error. Staging may differ from production only by `context`."""
     stops_first = restore["spec"].get("stopFirst") or source.suffix == "from-volumes"
     outage = (
         "clients can't connect meanwhile"
         if stops_first or not health.has_quorum
         else "the cluster serves until the data is ready"
     )
-    say("Restore ", Styled(f"{namespace_of(health.cluster)}/{health.name}", BOLD), err=True)
+    where = (" in the context ", Styled(context, BOLD)) if context else ()
+    say("Restore ", Styled(f"{namespace_of(health.cluster)}/{health.name}", BOLD), *where, err=True)
     rows = (
         ("Source", source.description),
         ("Lost", Styled(source.lost, WARN)),

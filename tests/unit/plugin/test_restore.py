@@ -171,3 +171,8 @@ def test_the_command_that_continues_a_paused_restore_comes_with_its_loss(capsys,
     paused = {"metadata": {"name": "back"}, "spec": {"clusterName": "orders", "paused": True}}
     why.show(FakeKube(etcdrestores=[paused | {"status": {"lost": "writes after 02:00"}}]), "orders", None)
     assert "replaces the data, without asking. Lost: writes after 02:00" in capsys.readouterr().out
+
+
+def test_the_question_names_the_context(capsys):
+    restore.describe(a_health(), _from_backup(), {"spec": {}}, "production")
+    assert "/orders in the context production\n" in capsys.readouterr().err
