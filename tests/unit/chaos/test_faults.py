@@ -220,8 +220,15 @@ def test_no_combination_of_faults_affects_the_quorum(observed: ClusterView, kind
         assert not found.members or found.fault.kind in exceptions or observed.has_quorum_without(affected)
 
 
-@pytest.mark.parametrize("restore", sorted(ALONE))
-def test_a_restore_or_a_fault_of_the_data_begins_alone_and_only_faults_of_the_operator_begin_during_it(restore):
+@pytest.mark.parametrize("first", sorted(ALONE))
+def test_no_member_is_hit_while_all_are_reserved(first):
+    reserved = choose_target(fault(first), view(), [], NODES)
+    for kind in (Kind.KILL, Kind.DELETE_POD, Kind.LOSE_VOLUME, Kind.POWER_CUT, Kind.ISOLATE, *ALONE):
+        assert isinstance(choose_target(fault(kind), view(), [reserved], NODES), NotPossible)
+
+
+@pytest.mark.parametrize("restore", sorted(RESTORES))
+def test_a_restore_begins_alone_and_only_faults_of_the_operator_begin_during_it(restore):
     for kind in Kind:
         assert isinstance(choose_target(fault(restore), view(), [busy(kind)], NODES), NotPossible)
         begins = isinstance(choose_target(fault(kind), view(), [busy(restore, *MEMBERS)], NODES), Target)
