@@ -131,7 +131,8 @@ def _run_with_earlier_cas(state: ClusterState) -> bool:
     if any(not isinstance(view.status, Unknown) for view in observed.etcd.views.values()):
         return False
     ready = [pod for name in voters if (pod := observed.pods.get(name)) is not None and pod.etcd_ready]
-    return sum(has_outdated_trust(pod, observed.secrets.get(pod.member)) for pod in ready) >= quorum(len(voters))
+    staying = (pod for pod in ready if not pod.meta.deleting)
+    return sum(has_outdated_trust(pod, observed.secrets.get(pod.member)) for pod in staying) >= quorum(len(voters))
 
 
 def _of_bootstrap(state: ClusterState) -> Iterator[Blocker]:

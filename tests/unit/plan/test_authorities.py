@@ -305,3 +305,9 @@ def test_a_confirmation_before_the_third_stage_confirms_nothing():
 def test_members_that_run_with_a_replaced_ca_and_reject_the_operator_have_not_lost_their_quorum():
     assert block_reasons(decide(not_responding(written(changed(later(STABLE, 2440)))))) == ["CAUnusable"]
     assert block_reasons(decide(not_responding(STABLE))) == ["NoQuorum"]
+
+
+def test_members_that_stop_for_a_new_ca_are_not_taken_for_those_with_an_expired_one():
+    seen = not_responding(written(changed(later(STABLE, 2440))))
+    stopping = (replace(pod, meta=replace(pod.meta, deleting=True)) for pod in seen.pods.values())
+    assert "CAUnusable" not in block_reasons(decide(having(seen, *stopping)))
