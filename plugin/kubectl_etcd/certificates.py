@@ -11,7 +11,7 @@ from cryptography import x509
 
 from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA, RotationStage
 from etcd_operator.api.times import timestamp
-from etcd_operator.resources.ownership import CLUSTER_UID, KEPT_CA
+from etcd_operator.resources.ownership import CLUSTER_UID, KEPT_CA, USER
 from kubectl_etcd import clusters, operator_state
 from kubectl_etcd.clusters import label, name_of
 from kubectl_etcd.errors import ApiError, PluginError
@@ -40,7 +40,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
             raise secrets
         warn(f"only the CAs are shown, from the status: {secrets}")
     else:
-        own = (each for each in secrets if label(each, CLUSTER_UID) == cluster["metadata"]["uid"])
+        own = (each for each in secrets if label(each, CLUSTER_UID) == cluster["metadata"]["uid"] or label(each, USER))
         found = [entry for each in own if not label(each, KEPT_CA) for entry in in_secret(each)]
     found.sort(key=lambda each: (each["expiresAt"] or "", each["secret"]))
     rotation = _saved(cluster).get("rotation")
@@ -51,14 +51,21 @@ def show(kube: Kube, name: str, output: str | None) -> None:
         table((_row(each, kube.now()) for each in found), header=("SECRET", "KEY", "SUBJECT", "EXPIRES", "LEFT"))
     else:
         say(f"{name} has no certificates: TLS is disabled, or the operator hasn't issued them yet.")
-    for each in cluster.get("status", {}).get("plan", {}).get("blocked", ()):
-        if each["reason"] in {"CAUnusable", "TLSSecretUnusable"}:
-            say(Styled(each["reason"], BAD), f": {each['message']}")
+    _say_sources_and_problems(cluster)
     if rotation:
         say()
         say(f"A rotation is in stage {_stage(rotation)} since {rotation['since']}.")
         if rotation.get("needsConfirmation"):
             _ask_to_confirm(kube, cluster)
+
+
+def _say_sources_and_problems(cluster: Json) -> None:
+    for each in (_saved(cluster).get(field, {}) for field in ("clientCA", "server")):
+        if "source" in each:
+            say(f"Your Secret {each['source']} was copied into these, and expires at {each['expiresAt']}.")
+    for each in cluster.get("status", {}).get("plan", {}).get("blocked", ()):
+        if each["reason"] in {"CAUnusable", "TLSSecretUnusable"}:
+            say(Styled(each["reason"], BAD), f": {each['message']}")
 
 
 def in_secret(secret: Json) -> Iterator[Json]:
@@ -112,6 +119,8 @@ def rotate(kube: Kube, name: str, *, confirm: bool, wait: bool, timeout: float) 
     """Start a rotation, or confirm that applications are ready. `wait` lasts until it ends or needs the user."""
     cluster = clusters.find(kube, name)
     operator_state.read(kube).warn()
+    if cluster["spec"]["replicas"] == 1:
+        warn(f"{name} has one member: while it restarts, clients can't connect, and the status reports no quorum")
     request = None if confirm else _start(kube, cluster)
     if confirm:
         _confirm(kube, cluster)
@@ -127,7 +136,7 @@ def rotate(kube: Kube, name: str, *, confirm: bool, wait: bool, timeout: float) 
     if "rotation" in _saved(current()):
         _ask_to_confirm(kube, cluster)
     else:
-        say(Styled("Rotated.", GOOD), " The members no longer trust the old CA.")
+        say(Styled("Rotated.", GOOD), " The old certificates are retired.")
 
 
 def _start(kube: Kube, cluster: Json) -> str:

@@ -183,7 +183,7 @@ def ctl(name: str, arguments: tuple[str, ...], *, member: str | None, local: boo
 @click.option("--wait", is_flag=True, help="Follow it until it ends, or waits for --confirm.")
 @options.timeout
 def rotate_ca(name: str, *, confirm: bool, wait: bool, timeout: int) -> None:
-    """Replace the CAs, while clients keep working.
+    """Replace the CAs. With three members or more, clients keep working.
 
     The rotation waits in the middle, until you confirm that applications have reloaded their Secret.
     """

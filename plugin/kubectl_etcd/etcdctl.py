@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from kubectl_etcd.kube import Kube
 
 _IN_POD = "/etc/etcd-operator/member"
+_SET_BY_FLAGS = tuple(f"ETCDCTL_{name}" for name in ("ENDPOINTS", "CACERT", "CERT", "KEY", "INSECURE_SKIP_TLS_VERIFY"))
 
 
 def choose_member(health: Health, wanted: str | None) -> str:
@@ -65,6 +66,8 @@ def command(kube: Kube, health: Health, member: str, *, local: bool, stdin: bool
             raise PluginError("etcdctl is not in PATH. For this cluster it must run on your machine: install it")
         if mode != "Mutual":
             warn(f"{health.name} needs no client certificate: until this ends, all users of this machine can reach it")
+        for variable in _SET_BY_FLAGS:  # etcdctl refuses to start if both are set
+            os.environ.pop(variable, None)
         files = _operators_files(kube, health) if scheme == "https" else []
         # The user's certificate doesn't name 127.0.0.1. Kubernetes has already proved which Pod is at the other end.
         files += ["--insecure-skip-tls-verify"] if users_server else []

@@ -22,6 +22,7 @@ T = TypeVar("T")
 _OURS = "/apis/etcd-operator.dev/v1alpha1"
 _GROUPS = {
     "leases": "/apis/coordination.k8s.io/v1",
+    "networkpolicies": "/apis/networking.k8s.io/v1",
     "poddisruptionbudgets": "/apis/policy/v1",
     "storageclasses": "/apis/storage.k8s.io/v1",
 }

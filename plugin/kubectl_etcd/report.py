@@ -68,9 +68,9 @@ def _objects(kube: Kube, health: Health) -> dict[str, Callable[[], str]]:
             if name_of(each) in {member.node for member in health.members}
         ],
     }
-    for resource in ("pods", "persistentvolumeclaims", "services", "poddisruptionbudgets"):
+    for resource in ("pods", "persistentvolumeclaims", "services", "poddisruptionbudgets", "networkpolicies"):
         sources[resource] = partial(clusters.labelled, kube, resource, cluster)
-    for resource in ("etcdbackups", "etcdrestores"):
+    for resource in ("etcdbackups", "etcdrestores", "etcdusers"):
         sources[resource] = partial(clusters.naming, kube, resource, cluster)
 
     def as_yaml(read: Callable[[], object]) -> str:

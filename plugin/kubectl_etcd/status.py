@@ -44,6 +44,8 @@ def show_one(kube: Kube, health: Health, output: str | None) -> None:
         ("Backup", _backup(health, kube.now())),
         ("Operator", _plan(health.status.get("plan"))),
     ]
+    if (enabled := health.status.get("auth", {}).get("enabled")) is not None:
+        rows.insert(-1, ("Auth", "enabled" if enabled else "disabled"))
     table(rows)
     if health.members:
         say()

@@ -99,7 +99,9 @@ def drain(health: Health, nodes: Collection[str], movable: Mapping[str, bool | N
         )
         steps = [
             f"The disruption budget keeps {needed} of the {count(len(ready), 'ready member')}.",
-            f"So {max(spare, 0) or 'none'} of {_names(hit)} can be evicted at a time.",
+            f"So {spare} of {_names(hit)} can be evicted at a time."
+            if spare > 0
+            else f"So {_names(hit)} can't be evicted.",
             *_afterwards(staying if spare > 0 else [], movable, recreates=recreates),
             f"The drain waits, and takes no quorum away. {way}",
         ]

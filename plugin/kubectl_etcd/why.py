@@ -27,7 +27,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
     health.warn()
     found = [
         *_of_operator(kube, health),
-        *(_entry(kube, health, each) for each in (*findings(health), *_restores(kube, health))),
+        *(_entry(kube, health, each) for each in (*findings(health), *_restores(kube, health), *_users(kube, health))),
     ]
     plan = health.status.get("plan")
     if output:
@@ -80,6 +80,20 @@ def _restores(kube: Kube, health: Health) -> Iterator[Finding]:
                 command = f'patch etcdrestore {name} --type=merge -p {{"spec":{{"paused":false}}}}'
                 words += f". The command replaces the data, without asking. Lost: {status.get('lost', 'not known yet')}"
             yield Finding("Restore", words, urgent=False, commands=(command,), runbook="ClusterLost")
+
+
+def _users(kube: Kube, health: Health) -> Iterator[Finding]:
+    users = attempt(lambda: clusters.naming(kube, "etcdusers", health.cluster))
+    if isinstance(users, ApiError):
+        if "auth" in health.status:
+            warn(f"users are left out: {users}")
+        return
+    for user in users:
+        name, ready = clusters.name_of(user), clusters.condition(user, "Ready")
+        unready = [ready] if ready.get("status") == "False" else []
+        for each in (*unready, *user.get("status", {}).get("warnings", ())):
+            commands = (f"describe etcduser {name}",)
+            yield Finding(each["reason"], f"EtcdUser {name}: {each['message']}", urgent=False, commands=commands)
 
 
 def _entry(kube: Kube, health: Health, finding: Finding) -> Json:

@@ -5,6 +5,7 @@ import pytest
 from kubectl_etcd import certificates
 from kubectl_etcd.errors import ForbiddenError
 from tests.builders import an_observation, secret_json
+from tests.unit.plan.users import with_users
 from tests.unit.plugin.recorded import FakeKube, objects
 
 
@@ -38,3 +39,9 @@ def test_without_the_secrets_the_status_has_the_cas(capsys):
 def test_the_wait_ends_with_the_rotation_or_when_it_needs_the_user(request_, rotation, ends):
     saved = {"peerCA": {"request": "seen"}} | ({"rotation": rotation} if rotation else {})
     assert (certificates.progress({"status": {"certificates": saved}}, request_).share == 1) is ends
+
+
+def test_the_certificates_of_users_are_listed(capsys):
+    secret = secret_json(with_users().secrets["cart-etcd-user"])
+    certificates.show(FakeKube(etcdclusters=[objects()["EtcdCluster"]], secrets=[secret]), "orders", None)
+    assert "cart-etcd-user" in capsys.readouterr().out

@@ -76,3 +76,13 @@ def test_a_command_to_copy_quotes_the_context(capsys, monkeypatch):
     kube.kubectl = SimpleNamespace(given_namespace=None, flags=("--context=eu; west",))
     why.show(kube, "orders", None)
     assert " '--context=eu; west'\n" in capsys.readouterr().out
+
+
+def test_variables_of_etcdctl_do_not_conflict_with_the_flags(monkeypatch):
+    found = objects()
+    found["EtcdCluster"]["spec"]["tls"]["client"] = "Disabled"
+    monkeypatch.setattr(etcdctl.shutil, "which", str)
+    monkeypatch.setattr(etcdctl, "_forward", lambda *_: 1)
+    monkeypatch.setenv("ETCDCTL_ENDPOINTS", "https://localhost:2379")
+    etcdctl.command(FakeKube(), a_health(found), FIRST, local=True)
+    assert etcdctl.output(["sh", "-c", 'echo "${ETCDCTL_ENDPOINTS-unset}"']) == b"unset\n"
