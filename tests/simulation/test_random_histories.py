@@ -108,7 +108,11 @@ class AnyHistory(RuleBasedStateMachine):
         """A replica acts that had looked a while ago and was stopped then."""
         if self.past:
             observed = self.past[0]
-            self.world.tick(Disturbance(stale=dict.fromkeys(STALE, observed.server), past=observed.etcd, frozen=True))
+            self.world.tick(
+                Disturbance(
+                    stale=dict.fromkeys(STALE, observed.server), past=observed.etcd, frozen=True, lease=observed.lease
+                )
+            )
 
     @rule(size=st.sampled_from((0, 1, 3, 5)))
     def wish(self, *, size: int) -> None:
