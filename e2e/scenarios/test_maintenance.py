@@ -52,7 +52,7 @@ def test_an_annotation_defragments_each_member_while_clients_write(cluster, orde
 def test_a_full_database_is_repaired_and_live_data_needs_a_larger_quota(orders):
     orders.apply(maintenance={}, etcd={"quota": "64Mi"}).becomes_healthy()
     assert fill(orders, keys=1)
-    assert defragmented(orders)["cause"] == "NoSpace"
+    defragmented(orders, cause="NoSpace")
     value = VALUE[: 2**16]  # larger ones leave so many free pages that a defragmentation makes room
     assert fill(orders, keys=10**4, value=value)
     orders.becomes_blocked("NoSpace", "live data fills it: delete keys, or set etcd.quota to 128Mi")
@@ -74,7 +74,7 @@ def test_a_kubernetes_api_server_on_a_full_database_works_again(orders, tmp_path
         with pytest.raises(RefusedByApiServer, match="database space exceeded"):  # noqa: PT012 - one of the writes
             for number in range(200):
                 server.request("PUT", f"{maps}/large", {"metadata": {"name": "large"}, "data": {f"k{number}": VALUE}})
-        assert defragmented(orders)["cause"] == "NoSpace"
+        defragmented(orders, cause="NoSpace")
         eventually(lambda: server.request("PUT", f"{maps}/large", {"metadata": {"name": "large"}, "data": {"a": "b"}}))
         assert server.request("GET", f"{maps}/large")["data"] == {"a": "b"}
 

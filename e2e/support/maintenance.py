@@ -51,12 +51,18 @@ def request_defragmentation(orders: EtcdCluster) -> None:
     orders.kube.patch(Kind.CLUSTER, orders.namespace, orders.name, patch)
 
 
-def defragmented(orders: EtcdCluster, *, after: Json | None = None, within: float = DEADLINE) -> Json:
-    """Wait until another round than `after` has succeeded and the cluster is healthy. Return the round."""
+def defragmented(
+    orders: EtcdCluster, *, after: Json | None = None, cause: str | None = None, within: float = DEADLINE
+) -> Json:
+    """Wait until another round than `after` has succeeded and the cluster is healthy. Return the round.
+
+    With `cause`, other rounds don't count: a routine one may begin just before an alarm, which ends it.
+    """
 
     def has_finished() -> Json:
         found = last_round(orders)
         assert found != after, orders.status()["plan"]
+        assert cause in {None, found.get("cause")}, found
         assert "finishedAt" in found, orders.status()["plan"]
         return found
 
