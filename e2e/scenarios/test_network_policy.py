@@ -101,18 +101,18 @@ def reaches(orders, namespace, visitor, *ports):
 def test_each_port_is_open_only_to_those_who_need_it(orders, elsewhere, operator):
     operators_labels = operator.pods()[0]["metadata"]["labels"]
     del operators_labels["pod-template-hash"]
-    strangers = {
+    others = {
         (orders.namespace, "neighbor"): {},
         (orders.namespace, "scraper"): SCRAPER,
         (elsewhere, "cart"): CART,
         (elsewhere, "operator"): operators_labels,
     }
-    # The strangers come first: a Pod that the firewall doesn't know yet would be rejected under any policy.
-    for place, labels in (strangers | {(orders.namespace, "cart"): CART, (elsewhere, "scraper"): SCRAPER}).items():
+    # The others come first: a Pod that the firewall doesn't know yet would be rejected under any policy.
+    for place, labels in (others | {(orders.namespace, "cart"): CART, (elsewhere, "scraper"): SCRAPER}).items():
         start_visitor(orders.kube, *place, labels)
     reaches(orders, orders.namespace, "cart", CLIENT)
     reaches(orders, elsewhere, "scraper", METRICS)
-    for place in strangers:
+    for place in others:
         assert open_ports(orders, *place) == {}, place
 
     # The policy is all that stopped it.
