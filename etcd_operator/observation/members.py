@@ -1,0 +1,69 @@
+"""What the members of etcd answer."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from etcd_operator.observation.unknown import Unauthorized, Unknown
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from datetime import datetime
+
+    from etcd_operator.etcd.client import Endpoint, MemberList, Status
+
+
+@dataclass(frozen=True, slots=True)
+class KnownRevision:
+    """A member's revision, and when it was observed. `cluster_id` is None if an earlier release has saved it."""
+
+    member: str
+    revision: int
+    at: datetime
+    cluster_id: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class MemberView:
+    """One member's own status, and the member list on which a quorum agreed through this member.
+
+    `reads_ok` is whether its metrics port confirms a linearizable read. Only members that have no clients or reject
+    the operator are asked for that. `behind_at` is its revision after a linearizable read, if it is lower than one that
+    was observed before.
+    """
+
+    status: Status | Unknown
+    agreed: MemberList | Unknown
+    reads_ok: bool = False
+    behind_at: int | None = None
+
+    @property
+    def healthy(self) -> bool:
+        """Whether the member answers linearizable reads, for which it needs a quorum (etcd-behavior.md#health)."""
+        return not isinstance(self.agreed, Unknown) and not isinstance(self.status, Unknown)
+
+    @property
+    def rejects_operator(self) -> bool:
+        """Whether the member is a voter that serves clients, but only those with a password."""
+        return isinstance(self.agreed, Unauthorized)
+
+
+@dataclass(frozen=True, slots=True)
+class Etcd:
+    """The answers of etcd: the status of each running member by name, and the member list of a quorum.
+
+    `endpoints` are where members were asked. Steps on etcd use them. `highest` is the highest revision that was
+    observed before they were asked.
+    """
+
+    views: Mapping[str, MemberView]
+    members: MemberList | Unknown
+    endpoints: Mapping[str, Endpoint] = field(default_factory=dict, repr=False)
+    highest: KnownRevision | None = None
+
+    @property
+    def alarms(self) -> tuple[str, ...]:
+        """The alarms that any member reports, such as "NOSPACE"."""
+        statuses = (view.status for view in self.views.values() if not isinstance(view.status, Unknown))
+        return tuple(sorted({alarm for status in statuses for alarm in status.alarms}))

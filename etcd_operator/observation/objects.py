@@ -1,0 +1,132 @@
+"""The EtcdCluster and the Kubernetes objects around its Pods."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+    from datetime import datetime
+
+    from etcd_operator.api.cluster import ClusterSpec, Json
+    from etcd_operator.observation.pod import Meta, Pod, Problem
+    from etcd_operator.record import MembershipRecord
+
+
+@dataclass(frozen=True, slots=True)
+class Cluster:
+    """The EtcdCluster: its spec, and what the operator has saved to its status.
+
+    `last_nodes` are the nodes on which members ran last. `uses_format1` is only for the package format1.
+    """
+
+    meta: Meta
+    namespace: str
+    generation: int
+    spec: ClusterSpec
+    record: MembershipRecord
+    status: Json
+    last_nodes: Mapping[str, str] = field(default_factory=dict)
+    created: datetime | None = None
+    uses_format1: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Claim:
+    """A member's claim.
+
+    `bound` is whether it has a volume, or is about to, which may have data. `lost` is whether Kubernetes reports that
+    the volume is gone. `node` is the node for which the volume was created, if known. `size` is the requested size in
+    bytes, and `capacity` the actual one, None before there is a volume. `expansion_message` is what Kubernetes reports
+    about an expansion.
+    """
+
+    meta: Meta
+    member: str
+    bound: bool
+    problem: Problem | None
+    lost: bool = False
+    node: str | None = None
+    class_name: str | None = None
+    size: int = 0
+    capacity: int | None = None
+    expansion_message: str = ""
+
+    @property
+    def volume_bytes(self) -> int:
+        """The size that the volume has or will have. It may be larger than the claim's."""
+        return max(self.size, self.capacity or 0)
+
+    @property
+    def expanding(self) -> bool:
+        """Whether Kubernetes is expanding the volume."""
+        return self.capacity is not None and self.capacity < self.size
+
+
+@dataclass(frozen=True, slots=True)
+class Node:
+    """A node that runs a member or has its volume.
+
+    `ready` is whether Kubernetes hears its kubelet, unchanged since `since`. A node that doesn't exist isn't ready.
+    `images` are some of the images that it has. `taints` are Kubernetes' own objects.
+    """
+
+    name: str
+    exists: bool
+    ready: bool
+    since: datetime | None
+    cordoned: bool
+    zone: str
+    images: frozenset[str] = frozenset()
+    labels: Mapping[str, str] = field(default_factory=dict)
+    taints: tuple[Json, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Secret:
+    """A Secret with its decoded data, which never appears in logs. `owners` are the UIDs of all its owners."""
+
+    meta: Meta
+    data: Mapping[str, bytes] = field(repr=False)
+    owners: frozenset[str] = frozenset()
+
+
+@dataclass(frozen=True, slots=True)
+class Service:
+    """A Service. `addresses` are the IP addresses and host names of its load balancer."""
+
+    meta: Meta
+    spec: Json
+    addresses: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Budget:
+    """The PodDisruptionBudget. `min_available` is 0 if it isn't set to a number."""
+
+    meta: Meta
+    min_available: int
+    selector: Json
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class UnownedObject:
+    """An object with the cluster's label or name that doesn't belong to it.
+
+    It is another user's, or that of a deleted cluster with the same name. `cluster_uid` is the UID in its label, or
+    empty. `data_since` is set for a claim that has kept the data of such a cluster: when it was created.
+    """
+
+    kind: str
+    name: str
+    cluster_uid: str
+    data_since: datetime | None = None
+
+
+def places_of(
+    members: Iterable[str], pods: Mapping[str, Pod], nodes: Mapping[str, Node]
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the node and the zone of each member, "" if unknown."""
+    names = tuple((pods[member].node or "") if member in pods else "" for member in members)
+    return names, tuple(nodes[name].zone if name in nodes else "" for name in names)
