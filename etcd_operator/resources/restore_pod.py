@@ -24,11 +24,12 @@ from etcd_operator.resources.agent import (
     with_work_space,
     work_volume,
 )
+from etcd_operator.resources.containers import ETCD, VOLUME_MOUNT, container_resources, image
 from etcd_operator.resources.flags import DATA_DIR
 from etcd_operator.resources.from_members import annotations_of, labels_of, node_affinity_of
 from etcd_operator.resources.names import METRICS_PORT, peer_url
 from etcd_operator.resources.ownership import cluster_labels, metadata
-from etcd_operator.resources.pod import ETCD, VOLUME_MOUNT, container_resources, image, placement
+from etcd_operator.resources.placement import placement
 from etcd_operator.resources.quantity import whole_number
 from etcd_operator.resources.tuning import tuning
 from etcd_operator.startcheck.publish import RESTORED_PREFIX

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.resources.agent import LOST_NODE, agent_container, agent_pod, container
+from etcd_operator.resources.containers import VOLUME_MOUNT
 from etcd_operator.resources.flags import DATA_DIR
-from etcd_operator.resources.pod import VOLUME_MOUNT
 from etcd_operator.resources.restore_pod import SOURCE_DIR, SOURCE_MOUNT, pod_body, source_volume
 
 if TYPE_CHECKING:
