@@ -157,7 +157,19 @@ def resume(name: str) -> None:
     set_paused(kube, name, paused=False)
 
 
-@click.command(cls=Command)
+class _Ctl(Command):
+    """Says where the flags of etcdctl belong."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Parse the plugin's part of the command line."""
+        try:
+            return super().parse_args(ctx, args)
+        except (click.NoSuchOption, click.MissingParameter) as error:
+            example = "The arguments of etcdctl come after --, as in: kubectl etcd ctl orders -- get --prefix /a"
+            raise click.UsageError(f"{error.format_message()}\n{example}", ctx) from None
+
+
+@click.command(cls=_Ctl)
 @options.name
 @click.argument("arguments", nargs=-1, required=True, metavar="-- ARGUMENTS")
 @click.option("--member", help="The member to ask. Default: a healthy one.")

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import IO, TYPE_CHECKING, TextIO
 
 from kubectl_etcd import clusters
-from kubectl_etcd.errors import PluginError, nearest
+from kubectl_etcd.errors import ApiError, PluginError, nearest
 from kubectl_etcd.terminal import clean_lines, warn
 
 if TYPE_CHECKING:
@@ -80,7 +80,11 @@ def command(kube: Kube, health: Health, member: str, *, local: bool, stdin: bool
 
 
 def _operators_files(kube: Kube, health: Health) -> list[str]:
-    data = kube.get("secrets", clusters.namespace_of(health.cluster), f"{health.name}-operator").get("data", {})
+    name = f"{health.name}-operator"
+    try:
+        data = kube.get("secrets", clusters.namespace_of(health.cluster), name).get("data", {})
+    except ApiError as error:
+        raise PluginError(f"etcdctl needs the certificates in Secret {name}: {error}") from None
     folder = Path(kube.kubectl.enter_context(tempfile.TemporaryDirectory(prefix="kubectl-etcd-")))
     flags = {flag: key for flag, key in (("cacert", "ca.crt"), ("cert", "tls.crt"), ("key", "tls.key")) if key in data}
     for key in flags.values():

@@ -139,6 +139,8 @@ def _error(code: int, answer: bytes, resource: str, action: str) -> ApiError:
         return ForbiddenError(f"you lack the permission to {action}", code)
     if code == HTTPStatus.UNAUTHORIZED:
         return ApiError("the API server doesn't accept your credentials: log in again", code)
+    if code == HTTPStatus.UNPROCESSABLE_ENTITY and status.get("reason") == "Invalid":
+        return ApiError(message, code)  # it names the object and the field
     if code == HTTPStatus.NOT_FOUND and status.get("details", {}).get("name"):
         return NotFoundError(message, code)
     if code == HTTPStatus.NOT_FOUND and resource.startswith("etcd"):
