@@ -18,13 +18,13 @@ _CACHE = 1024
 class Reissue(StrEnum):
     """Reasons to reissue a certificate, most serious first."""
 
-    UNREADABLE = "Unreadable"
-    KEY_MISMATCH = "KeyMismatch"
-    UNKNOWN_AUTHORITY = "UnknownAuthority"
-    SUBJECT = "Subject"
-    NAMES = "Names"
-    USAGE = "Usage"
-    DUE = "Due"
+    UNREADABLE = "it can't be read"
+    KEY_MISMATCH = "it doesn't match its key"
+    UNKNOWN_AUTHORITY = "another CA signs now"
+    SUBJECT = "it needs another subject"
+    NAMES = "it needs other names"
+    USAGE = "it needs another usage"
+    DUE = "it is due for renewal"
 
 
 def renew_at(certificate: bytes) -> datetime:

@@ -47,7 +47,8 @@ def write_secrets(state: ClusterState) -> Plan | None:
     steps: tuple[CreateCA | WriteSecret, ...] = (*_missing_cas(state), *written)
     if not steps:
         return None
-    reason = "; ".join(sorted({step.why for step in steps}))
+    first, *others = sorted({step.why for step in steps})
+    reason = f"{first}, and {len(others)} more" if others else first
     return Plan(Action.UPDATE_SECRETS, reason, state.record, steps, requeue_after=0)
 
 
@@ -164,7 +165,7 @@ def _write(state: ClusterState, wanted: SecretContent, able: set[str]) -> WriteS
     if not issue and not stale:
         return None
     reasons = [f"{prefix} certificate of {wanted.name}: {reason}" for prefix, reason in issue.items()]
-    reasons += [f"updating {key} in Secret {wanted.name}" for key in stale]
+    reasons += [f"updating {', '.join(stale)} in Secret {wanted.name}"] if stale else []
     return WriteSecret(signed, found.meta, tuple(issue), ", ".join(reasons))
 
 
