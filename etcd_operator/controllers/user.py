@@ -122,11 +122,7 @@ def _readiness(user: User, cluster: Cluster | None, entry: Json) -> tuple[UserRe
         way = "set its spec.auth.enabled to true" if is_mutual else "users need a cluster with tls.client: Mutual"
         return UserReason.NOT_CONFIGURED, f"{name} has no spec.auth: {way}"
     if entry.get("reason") == UserReason.NAME_CONFLICT:
-        words = (
-            f"Secret {secret} is being deleted, doesn't belong to this EtcdUser, or names one of the cluster's "
-            "status.auth.otherUsers: delete it to get new credentials. Only etcdctl user delete revokes such a user"
-        )
-        return UserReason.NAME_CONFLICT, words
+        return UserReason.NAME_CONFLICT, entry.get("message", f"the operator can't use Secret {secret}")
     rotated = user.meta.annotations.get(ROTATE, "")[:LONGEST_NAME] in {"", entry.get("rotated")}
     if (entry.get("reason"), entry.get("generation")) != (UserReason.READY, user.generation) or not rotated:
         plan = cluster.status.get("plan", {})

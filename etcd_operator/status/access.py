@@ -91,7 +91,7 @@ def _user(observed: Observation, store: AuthStore, user: User, *, waits: bool) -
     entry: Json = {"name": name, "uid": user.meta.uid, "generation": user.generation}
     is_taken = role in store.roles and any(is_foreign(store, each, role) for each in saved.usernames)
     if is_taken or not has_own_secret(observed, user):
-        return entry | {"reason": UserReason.NAME_CONFLICT.value}
+        return entry | {"reason": UserReason.NAME_CONFLICT.value, "message": _conflict(observed, user)}
     if saved.current is None:
         return entry | {"reason": UserReason.PENDING.value}
     rotates = saved.upcoming is not None or saved.current.method is not user.spec.method
@@ -99,6 +99,18 @@ def _user(observed: Observation, store: AuthStore, user: User, *, waits: bool) -
     pending = waits or rotates or changes_for(observed, store, user) or not _has_current_ca(observed, name)
     entry |= {"username": saved.current.username, "reason": (UserReason.PENDING if pending else UserReason.READY).value}
     return entry | ({"rotated": saved.rotated[:LONGEST_NAME]} if saved.rotated and not rotates else {})
+
+
+def _conflict(observed: Observation, user: User) -> str:
+    secret = observed.secrets[name := secret_of(user.meta.name)]
+    if secret.meta.deleting:
+        return f"Secret {name} is being deleted: a new one follows when its finalizers are removed"
+    if secret.meta.owner != user.meta.uid:
+        return f"Secret {name} doesn't belong to this EtcdUser: delete it to get new credentials"
+    return (
+        f"Secret {name} names a user with roles that aren't the operator's: delete the Secret to get new credentials, "
+        "and revoke that user with etcdctl user delete"
+    )
 
 
 def _has_current_ca(observed: Observation, user: str) -> bool:

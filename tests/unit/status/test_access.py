@@ -12,10 +12,22 @@ from etcd_operator.resources.users import CLIENT_ROLE, Credentials
 from etcd_operator.status.access import auth_status
 from etcd_operator.status.health import health
 from etcd_operator.status.warnings import warnings
-from tests.builders import NOW, Stage, an_observation, having, rejecting, reporting, with_data, with_record, with_status
+from tests.builders import (
+    NOW,
+    Stage,
+    an_observation,
+    deleting,
+    having,
+    rejecting,
+    reporting,
+    with_data,
+    with_record,
+    with_status,
+)
 from tests.unit.plan.users import CART, CLIENT, FIRST, ROLE, SECOND, SECRET, a_store, rotated, with_users
 
 STABLE = an_observation(Stage.STABLE)
+USERS_SECRET = with_users().secrets[SECRET]
 REVOKED = a_store(users={SECOND.username: {ROLE}})
 
 
@@ -47,6 +59,18 @@ def status_of(observed, user=CART):
 def test_the_condition_says_how_far_the_user_is(observed, user, reason):
     (ready,) = status_of(observed, user)["conditions"]
     assert (ready["reason"], ready["status"]) == (reason, str(reason == "Ready"))
+
+
+@pytest.mark.parametrize(
+    ("observed", "cause"),
+    [
+        (with_users(store=a_store(users={FIRST.username: {"own"}})), "names a user with roles"),
+        (with_users(owner=None), "doesn't belong to this EtcdUser"),
+        (having(with_users(), replace(USERS_SECRET, meta=deleting(USERS_SECRET.meta))), "is being deleted"),
+    ],
+)
+def test_a_conflict_names_its_cause(observed, cause):
+    assert status_of(observed)["conditions"][0]["message"].startswith(f"Secret {SECRET} {cause}")
 
 
 def test_a_user_without_a_cluster_says_so():
