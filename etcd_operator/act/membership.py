@@ -78,12 +78,8 @@ class MembershipExecutor:
 
         Raises StaleStepError if there are none.
         """
-        healthy = {name: view.status for name, view in self.observed.etcd.views.items() if view.healthy}
-        leading = [
-            name
-            for name, status in healthy.items()
-            if not isinstance(status, Unknown) and status.leader_id == status.member_id
-        ]
+        healthy = [name for name, view in self.observed.etcd.views.items() if view.healthy]
+        leading = [name for name in healthy if self.observed.etcd.leads(name)]
         others = [name for name in healthy if name not in leading] if or_any else []
         if not (leading or others):
             raise StaleStepError("the leader doesn't respond to the operator")

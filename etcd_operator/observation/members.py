@@ -67,3 +67,14 @@ class Etcd:
         """The alarms that any member reports, such as "NOSPACE"."""
         statuses = (view.status for view in self.views.values() if not isinstance(view.status, Unknown))
         return tuple(sorted({alarm for status in statuses for alarm in status.alarms}))
+
+    def leads(self, member: str) -> bool:
+        """Return whether `member` says that it leads, and no healthy member names another leader for a later term.
+
+        A leader that hung may give its old status, and then confirm a read as a follower (etcd-behavior.md#health).
+        """
+        own = self.views[member].status
+        if isinstance(own, Unknown) or own.leader_id != own.member_id:
+            return False
+        others = (view.status for view in self.views.values() if view.healthy and not isinstance(view.status, Unknown))
+        return not any(each.raft_term > own.raft_term and each.leader_id != own.member_id for each in others)

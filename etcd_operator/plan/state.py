@@ -301,17 +301,13 @@ def read_membership(state: ClusterState) -> Membership | None:
         remaining=frozenset(name for name in healthy if not is_stopping(state, name)),
         reads_ok=current,
         statuses=statuses,
-        leader=next((name for name in sorted(healthy & statuses.keys()) if _leads(statuses[name], voters[name])), None),
+        leader=next((name for name in sorted(healthy & statuses.keys()) if state.observed.etcd.leads(name)), None),
     )
 
 
 def _reads_ok(state: ClusterState, member: str) -> bool:
     view = state.observed.etcd.views.get(member)
     return view is not None and view.reads_ok
-
-
-def _leads(status: Status, entry: Member) -> bool:
-    return status.leader_id == entry.id
 
 
 def is_stopping(state: ClusterState, member: str) -> bool:

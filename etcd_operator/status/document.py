@@ -116,7 +116,7 @@ def _member(observed: Observation, name: str, entry: Member | None) -> Json:
     if entry is not None:
         member |= {"id": hex_id(entry.id), "role": "Learner" if entry.is_learner else "Voter"}
     if status is not None:
-        member |= {"version": status.version, "leader": status.leader_id == status.member_id}
+        member |= {"version": status.version, "leader": observed.etcd.leads(name)}
     if node := _node_of(observed, name):
         member["node"] = node
     if message:

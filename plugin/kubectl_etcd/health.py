@@ -92,8 +92,9 @@ class Health(NamedTuple):
 
     @property
     def leader(self) -> str | None:
-        """The leader's name."""
-        return next((member.name for member in self.members if member.leader and member.healthy), None)
+        """The leader's name. None if two claim it, as when a leader that hung wakes up."""
+        claims = [member.name for member in self.members if member.leader and member.healthy]
+        return claims[0] if len(claims) == 1 else None
 
     @property
     def alarms(self) -> list[str]:

@@ -14,6 +14,12 @@ ALL = (
         ),
     ),
     *mutations(
+        "observation/members.py",
+        ("a former leader is known by its earlier term", "each.raft_term > own.raft_term and", "False and"),
+        ("a follower's later term leaves its leader in office", " and each.leader_id != own.member_id", ""),
+        ("only a healthy member's term shows that a leader was replaced", "if view.healthy and not", "if not"),
+    ),
+    *mutations(
         "status/warnings.py",
         (
             "a node whose loss would cost the quorum is reported",

@@ -43,8 +43,8 @@ MEMBERSHIP = mutations(
     ("a member that reports another member's ID is not healthy", " and statuses[name].member_id == entry.id)", ")"),
     (
         "the leader is the voter that reports itself as leader",
-        "return status.leader_id == entry.id",
-        "return bool(status.leader_id and entry.id)",
+        " if state.observed.etcd.leads(name)), None)",
+        "), None)",
     ),
     (
         "a voter whose cleanup is pending is managed",

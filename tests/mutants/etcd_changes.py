@@ -300,13 +300,13 @@ EXECUTION = mutations(
     ("a new member is added as a learner", "step.peer_url, learner=True,", "step.peer_url, learner=False,"),
     (
         "the leader is the member that reports itself as leader",
-        "            if not isinstance(status, Unknown) and status.leader_id == status.member_id\n",
-        "            if not isinstance(status, Unknown) and status.leader_id\n",
+        " if self.observed.etcd.leads(name)]",
+        "]",
     ),
     (
         "a change is sent only to a healthy member",
-        "in self.observed.etcd.views.items() if view.healthy}",
-        "in self.observed.etcd.views.items()}",
+        "in self.observed.etcd.views.items() if view.healthy]",
+        "in self.observed.etcd.views.items()]",
     ),
     (
         "promotions and leadership transfers are sent to the leader only",

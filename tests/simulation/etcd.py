@@ -57,7 +57,8 @@ class Etcd:
     Members in `cut` are disconnected from their peers. Those in `slow` receive no log entries. Those in `mute` take
     part, but don't serve clients yet, like an etcd that got its own announcement in a snapshot. `damaged` says how
     every start on a volume ends. `first_starts` are the peer URLs of members that started on an empty directory in this
-    tick. `databases` are by the UID of the claim, and `alarms` are those of the cluster.
+    tick. `databases` are by the UID of the claim, and `alarms` are those of the cluster. Followers in `woken` answer
+    Status as the leader of the previous term, like one that hung during an election.
     """
 
     server: ApiServer
@@ -71,6 +72,7 @@ class Etcd:
     cut: frozenset[str] = frozenset()
     slow: frozenset[str] = frozenset()
     mute: frozenset[str] = frozenset()
+    woken: frozenset[str] = frozenset()
     damaged: dict[str, Exit] = field(default_factory=dict)
     first_starts: tuple[str, ...] = ()
     databases: Mapping[str, Database] = field(default_factory=dict)

@@ -51,6 +51,8 @@ class SimEtcdClient:
             # A learner never asks for votes, and so never notices that its leader is gone (raft.go, tickElection).
             leader = next((one for one in view.leaders if one.data.cluster_id == data.cluster_id), None)
         term, length = data.log.up_to_date
+        if at.member in view.woken and leader is not None and leader.pod != process.pod:
+            leader, term = process, term - 1
         return Status(
             cluster_id=data.cluster_id,
             member_id=data.member_id,

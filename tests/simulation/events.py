@@ -434,6 +434,15 @@ def on_leaders_node(says: str, do: Callable[[Nodes, str], object], *, when: Call
     return Event(f"the leader's node {says}", when, happen)
 
 
+def followers_claim_to_lead(*, when: Callable[[World], bool]) -> Event:
+    """Each follower answers Status as the leader of the previous term."""
+
+    def do(world: World) -> None:
+        world.etcd.woken = frozenset(world.record.all_members)
+
+    return Event("followers say that they still lead", when, do)
+
+
 def every_node_on(*, when: Callable[[World], bool]) -> Event:
     """Every existing node is on and schedulable, and all members are connected."""
 

@@ -199,6 +199,7 @@ def _machines(world: World) -> Iterator[str]:
     yield from (f"cut: {name}" for name in etcd.cut)
     yield from (f"slow: {name}" for name in etcd.slow)
     yield from (f"mute: {name}" for name in etcd.mute)
+    yield from (f"woken: {name}" for name in etcd.woken)
     yield from (f"unreached: {name}" for name in world.unreachable)
     yield from (f"volume {claims.get(uid)} ends all with: {end.message}" for uid, end in etcd.damaged.items())
 

@@ -258,6 +258,24 @@ CORDONED = Scenario(
 )
 
 
+def _names_the_leader(world: World) -> None:
+    _leads_elsewhere(world)
+    (leader,) = world.etcd.leaders
+    named = [member["name"] for member in world.status["members"] if member["leader"]]
+    require(world, named == [leader.member], f"the status names {named}, but {leader.member} leads")
+
+
+FORMER_LEADERS = Scenario(
+    "the leader's node is cordoned while former leaders say that they lead",
+    _names_the_leader,
+    script=(
+        events.followers_claim_to_lead(when=triggers.receives_traffic(3)),
+        events.on_leaders_node("is cordoned", Nodes.cordon, when=triggers.receives_traffic(3)),
+    ),
+    disturbed_after=2,
+)
+
+
 def _forbid_nodes(world: World) -> None:
     world.server.forbidden = frozenset({Kind.NODE})
 
@@ -537,6 +555,7 @@ ALL = (
     *NO_QUORUM,
     *WHILE_DOWN,
     CORDONED,
+    FORMER_LEADERS,
     FORBIDDEN,
     *BY_HAND,
     *STUCK,

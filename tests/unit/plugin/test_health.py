@@ -58,6 +58,10 @@ def test_the_members_name_the_leader_and_not_the_status():
     assert a_health(answers={LEADER: answer(), FIRST: answer(leads=True)}).leader == FIRST
 
 
+def test_of_two_members_that_say_they_lead_none_is_named():
+    assert a_health(answers={FIRST: answer(leads=True)}).leader is None
+
+
 @pytest.mark.parametrize(("reason", "phase"), [("MembersUnhealthy", "Running"), ("DataDiffers", "Degraded")])
 def test_healthy_answers_refute_only_what_they_can_show(reason, phase):
     found = objects()

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from etcd_operator.api.conditions import Action
-from etcd_operator.observation import Cause, Problem
+from etcd_operator.observation import Cause, Problem, Unknown
 from etcd_operator.plan.model import Plan
 from etcd_operator.record import read_record
 from etcd_operator.resources.kinds import Kind
@@ -29,9 +29,11 @@ from tests.builders import (
     a_status,
     an_observation,
     having,
+    led_by,
     listing,
     not_responding,
     on_nodes,
+    reporting,
     with_joining,
     with_learner,
     with_spec,
@@ -85,6 +87,26 @@ def test_each_member_has_its_id_role_phase_version_and_node() -> None:
         "node": "node-1",
     }
     assert second["leader"] is False
+
+
+def leaders_in(observed):
+    status = status_of(observed)
+    return status["leader"], [member["name"] for member in status["members"] if member.get("leader")]
+
+
+def test_a_leader_that_woke_up_after_an_election_is_not_shown_as_one():
+    woken = reporting(led_by(STABLE, C.name), A.name, leader_id=A.id, raft_term=1)
+    assert leaders_in(woken) == (C.name, [C.name])
+
+
+def test_a_leader_is_shown_although_a_follower_reports_its_term_first():
+    assert leaders_in(reporting(STABLE, B.name, raft_term=3)) == (A.name, [A.name])
+
+
+def test_the_term_of_a_member_that_is_cut_off_does_not_count():
+    alone = replace(STABLE.etcd.views[B.name], agreed=Unknown("no leader"))
+    observed = replace(STABLE, etcd=replace(STABLE.etcd, views={**STABLE.etcd.views, B.name: alone}))
+    assert leaders_in(reporting(observed, B.name, leader_id=0, raft_term=9)) == (A.name, [A.name])
 
 
 def test_a_member_that_does_not_respond_has_a_message_that_says_why() -> None:
