@@ -12,6 +12,7 @@ from e2e.support.guarantees import wait_for_writes
 from e2e.support.invariants import has_exactly
 from e2e.support.kube import Kind
 from e2e.support.operator import PREVIOUS_IMAGE
+from e2e.support.rotation import awaits_confirmation, complete_rotation, request_rotation
 from e2e.support.service import service
 from e2e.support.waiting import eventually
 from e2e.support.watch import Watch
@@ -100,6 +101,7 @@ def test_the_clusters_of_a_release_continue_after_the_upgrade(operator, release,
     assert kept == before["shrinking"].keys()
     _has_the_names_of(release, growing)
     _new_pods_have_the_settings_of_the_manifest(shrinking)
+    _rotates_the_cas_of_the_release(stable, writers["stable"].acknowledged)
 
 
 def _create(release, clusters):
@@ -191,6 +193,16 @@ def _new_pods_have_the_settings_of_the_manifest(cluster):
 
     eventually(check)
     assert cluster.becomes_healthy().status()["whenDeleted"] == "Delete"
+
+
+def _rotates_the_cas_of_the_release(cluster, keys):
+    members, old = cluster.identities(), service(cluster)[cluster.name].tls.ca
+    request_rotation(cluster, "1")
+    complete_rotation(cluster, awaits_confirmation(cluster))
+    assert cluster.becomes_healthy().identities() == members
+    assert old not in service(cluster)[cluster.name].tls.ca
+    with cluster.etcd() as etcd:
+        assert etcd.missing(keys) == []
 
 
 def _running(cluster):
