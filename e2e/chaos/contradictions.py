@@ -163,9 +163,12 @@ def _check_conditions(status: Json, etcd: _Etcd) -> Iterator[str]:
     for kind in ("HasQuorum", "Available"):
         if reported.get(kind) == "True" and etcd.silent:
             yield f"{kind} is True, but no member can reach a quorum"
-    if reported.get("HasQuorum") == "False" and etcd.has_quorum:
+    # A restored member is a quorum on its own, which doesn't count until clients may connect.
+    restoring = any(each["type"] == "HasQuorum" and each.get("reason") == Reason.RESTORING for each in relevant)
+    has_clients = any(map(etcd.serves, etcd.voters.values()))
+    if reported.get("HasQuorum") == "False" and etcd.has_quorum and (has_clients or not restoring):
         yield "HasQuorum is False, but a quorum returns the member list"
-    if reported.get("Available") == "False" and etcd.has_quorum and any(map(etcd.serves, etcd.voters.values())):
+    if reported.get("Available") == "False" and etcd.has_quorum and has_clients:
         yield "Available is False, but a ready member serves linearizable reads"
     # A joining member doesn't count until the operator has recorded it as a voter.
     joining = status.get("membership", {}).get("joining", ())

@@ -28,7 +28,7 @@ class ConditionType(Word):
     AVAILABLE = "Available", "A quorum is healthy, the client Service has a ready member, and etcd accepts writes."
     HAS_QUORUM = (
         "HasQuorum",
-        "A quorum of voters is healthy. Page someone when this is `False` with the reason `NoQuorum`.",
+        "A quorum of voters is healthy, and no restore keeps clients out. Page someone for the reason `NoQuorum`.",
     )
     PROGRESSING = "Progressing", "The operator changes something, or waits for the result."
     DEGRADED = "Degraded", "A voter is unhealthy, etcd has raised an alarm, or there are too few voters."

@@ -222,6 +222,16 @@ def test_a_restored_quorum_that_is_not_reported_is_a_contradiction() -> None:
     }
 
 
+@pytest.mark.parametrize(
+    ("reason", "admitted", "contradicts"),
+    [("Restoring", False, False), ("Restoring", True, True), ("NoQuorum", False, True)],
+)
+def test_the_quorum_of_a_restore_counts_once_it_has_clients(reason, admitted, contradicts):
+    status = {"conditions": [{"type": "HasQuorum", "status": "False", "reason": reason}]}
+    found = {name: replace(each, admitted=admitted) for name, each in answers(STABLE).items()}
+    assert bool(contradictions(status, found)) == contradicts
+
+
 def test_the_member_list_of_a_single_member_does_not_prove_a_quorum() -> None:
     lost = without_quorum(STABLE, ONE, TWO)
     alone = not_responding(STABLE, ONE, TWO)
