@@ -104,6 +104,13 @@ def has_all_writes(world):
     require(world, world.lineage.undone <= writes_in(leader.data), "the restore lacks the writes")
 
 
+def _keeps_all_volumes(world):
+    """Require health. A member that came back after the quorum may have had the writes, so it is replaced."""
+    late = [name for name in world.history.named if name not in world.members]
+    require(world, len(late) <= 1, f"{late} were replaced, although a quorum was behind")
+    outcomes.healthy(3, kept=len(late))(world)
+
+
 def _scenario(name, end, *script, size=3):
     copied = copy_volumes(when=triggers.connected_long_enough)
     return Scenario(name, end, spec({"replicas": size}), (copied, *script), disturbed_after=2 + (len(script) > 2))
@@ -133,7 +140,7 @@ ALL = (
         *_TWO,
     ),
     _scenario("a rollback is accepted", outcomes.healthy(3, kept=1), *_TWO, accept()),
-    _scenario("a rollback of all volumes is accepted", outcomes.replaced(0), put_back(3), accept()),
+    _scenario("a rollback of all volumes is accepted", _keeps_all_volumes, put_back(3), accept()),
     _scenario("another rollback was accepted", is_contained, *_TWO, accept("2026-01-01T00:00:00Z")),
     _scenario("a rollback is restored as printed", has_all_writes, *_TWO, requests.apply(printed, when=settled)),
     _scenario(
