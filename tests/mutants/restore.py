@@ -22,7 +22,7 @@ CONDITIONS = mutations(
         "recent = is_recent(state, found)",
     ),
     (
-        "an answer about another path allows no empty start",
+        "an answer about another bucket allows no empty start",
         "found.error_reason == ErrorReason.NOT_FOUND and is_current(state, found)",
         "found.error_reason == ErrorReason.NOT_FOUND",
     ),

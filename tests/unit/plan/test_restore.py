@@ -216,6 +216,12 @@ def test_an_answer_about_another_path_does_not_count() -> None:
     assert (plan.record.voters, steps_of(plan)) == ((), {f"delete Pod {SEARCH}"})
 
 
+def test_an_answer_about_another_bucket_does_not_count() -> None:
+    observed = after_search(requested(an_observation(Stage.EMPTY), ifMissing="StartEmpty"), failure("NotFound"))
+    plan = decide(replace(observed, store=replace(STORE, bucket="corrected")))
+    assert (plan.record.voters, steps_of(plan)) == ((), {f"delete Pod {SEARCH}"})
+
+
 def test_a_store_that_cannot_be_read_is_reported() -> None:
     plan = decide(replace(requested(an_observation(Stage.EMPTY), ifMissing="StartEmpty"), store=Unknown("forbidden")))
     assert (plan.steps, plan.record.voters) == ((), ())
