@@ -69,7 +69,7 @@ class Etcd:
         return tuple(sorted({alarm for status in statuses for alarm in status.alarms}))
 
     def leads(self, member: str) -> bool:
-        """Return whether `member` says that it leads, and no healthy member names another leader for a later term.
+        """Return whether `member` says that it leads, and no healthy member in a later term says otherwise.
 
         A leader that hung may give its old status, and then confirm a read as a follower (etcd-behavior.md#health).
         """

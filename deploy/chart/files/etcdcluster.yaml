@@ -1373,7 +1373,7 @@ spec:
                           generation: {type: integer, format: int64}
                           reason: {type: string}
                           username: {type: string}
-                          message: {type: string}
+                          message: {type: string, description: The cause of a NameConflict.}
                           rotated: {type: string}
                     removing:
                       description: Users that the operator is about to delete, because no Secret names them.
