@@ -15,7 +15,7 @@ metadata:
   namespace: etcd-operator-system
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -31,7 +31,7 @@ metadata:
   namespace: etcd-operator-system
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 automountServiceAccountToken: false
 ---
 # Source: etcd-operator/templates/crds.yaml
@@ -2404,7 +2404,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 rules:
   - apiGroups: [etcd-operator.dev]
     resources: [etcdclusters, etcdrestores, etcdusers]
@@ -2468,7 +2468,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator:admin"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
@@ -2482,7 +2482,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator:edit"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
@@ -2496,7 +2496,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator:view"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
@@ -2510,7 +2510,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -2528,7 +2528,7 @@ metadata:
   namespace: etcd-operator-system
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -2547,7 +2547,7 @@ metadata:
   namespace: etcd-operator-system
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -2565,7 +2565,7 @@ metadata:
   namespace: etcd-operator-system
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   replicas: 2
   selector:
@@ -2577,7 +2577,7 @@ spec:
       labels:
         app.kubernetes.io/name: etcd-operator
         app.kubernetes.io/instance: etcd-operator
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
     spec:
       serviceAccountName: etcd-operator
       automountServiceAccountToken: true
@@ -2589,7 +2589,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "ghcr.io/etcd-operator/etcd-operator:0.2.0"
+          image: "ghcr.io/etcd-operator/etcd-operator:0.3.0"
           imagePullPolicy: IfNotPresent
           args:
             - run
@@ -2598,7 +2598,7 @@ spec:
             - --http-port=8080
             - --log-level=info
             - --log-format=json
-            - --start-check-image=ghcr.io/etcd-operator/etcd-operator:0.2.0
+            - --start-check-image=ghcr.io/etcd-operator/etcd-operator:0.3.0
             - --start-check-pull-policy=IfNotPresent
           env:
             - name: POD_NAME
