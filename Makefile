@@ -12,7 +12,7 @@ FILES = --dist=loadfile --numprocesses
 unexport PYTHONDONTWRITEBYTECODE
 
 # `make test-all` runs whole folders. These lists only decide what `make test` runs as well.
-TOOLS := $(addprefix tests/unit/,bench chaos demo mutants)
+TOOLS := $(addprefix tests/unit/,bench chaos demo mutants/test_run.py)
 QUICK_INTEGRATION := $(addprefix tests/integration/,api backup/test_command.py backup/test_lost_majority.py \
 	deploy/test_what_the_chart_renders.py \
 	monitoring/test_alerts.py monitoring/test_charts.py \
@@ -61,7 +61,7 @@ quick-integration: $(READY) ## Runs the main tests with real etcd 3.6, a real st
 quick-scenarios: $(READY) ## Takes a cluster from its creation to its restore, on a real Kubernetes
 	$(PYTEST) $(QUICK_SCENARIOS) --etcd=3.6 -m "not serial" $(FILES)=2
 
-tools: $(READY) ## Runs the unit tests of the benchmarks, the chaos test, the demo and the mutants
+tools: $(READY) ## Runs the unit tests of the benchmarks, the chaos test, the demo and the runner of the mutants
 	$(PYTEST) $(TOOLS) --numprocesses=auto
 
 simulation: $(READY) ## Runs the operator against a simulated Kubernetes and etcd, and crashes it after every step

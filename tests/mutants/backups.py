@@ -1,90 +1,79 @@
-"""Guards without which a backup would be missed, taken twice, deleted too early, or started too early."""
-
-from __future__ import annotations
+"""Guards without which a good backup could be deleted, or a bad one could count as good."""
 
 from tests.mutants.mutation import mutations
 
-SCHEDULED = mutations(
-    "plan/rules/backups.py",
-    ("a cluster that has not bootstrapped is not backed up", " or not state.record.accepts_clients:\n", ":\n"),
-    ("each scheduled time has one backup", "if due > _slot(ours[-1])", "if ours"),
-    ("two backups of a cluster never overlap", "each.phase is not BackupPhase.WAITING for", "each.phase is None for"),
-    ("the latest failed backups are kept", "sorted(failed, key=_slot)[:-KEPT_FAILURES]", "failed"),
-    (
-        "a suspended schedule creates no backups",
-        "settings.schedule is None or settings.suspend",
-        "settings.schedule is None",
+ALL = (
+    *mutations(
+        "../backup/etcd_backup/audit.py",
+        ("a lost backup doesn't count as tested", " and each.path not in lost]", "]"),
+        ("nothing is pruned without an answer for the new backup", "(backup.path == path or may", "(may"),
+        ("nothing is pruned without an answer for the last tested backup", " or may_be_last_tested)", ")"),
     ),
-    ("a new cluster is backed up at once", "if not ours:  #", "if ours:  #"),
-    ("a failed restore test is repeated on the same day", "newest is None or not newest[1] or", "newest is None or"),
-    ("an upgrade creates one backup at a time", "not attempts[-1].finished or ", ""),
-    (
-        "a failed backup before an upgrade is not repeated at once",
-        " or _is_recent(attempts[-1], now, RETRY_UPGRADE)",
-        "",
+    *mutations(
+        "../backup/etcd_backup/catalog.py",
+        (
+            "a newer backup isn't skipped because the store fails",
+            "backup.may_be_newer_than(newest) and not isinstance(error, ArchivedError)",
+            "False",
+        ),
+        ("a backup whose test can't be read isn't chosen", "if backup is newest:", "if False:"),
+        (
+            "no backup is chosen while an answer is missing",
+            "elif not isinstance(error, RejectedError) and backup.manifest is None:",
+            "elif False:",
+        ),
     ),
-    ("a failed scheduled backup is not repeated at once", " or _is_recent(last, now, RETRY_SCHEDULED)", ""),
-    ("only a failed backup is repeated", "last.phase is not BackupPhase.FAILED or ", ""),
-    ("a backup with a time in the future does not delay others", " and _slot(each) <= latest", ""),
-    (
-        "no backup is created for a version that is rejected",
-        "return needs_backup(state) and version_blocker(state, state.membership) is None",
-        "return needs_backup(state)",
+    *mutations(
+        "../backup/etcd_backup/compare.py",
+        ("a member with other hashes gives no backup", " and len(found.agreeing) >= len(found.differing)", ""),
+        ("a source has the hashes of the majority", "2 * (len(agreeing) + 1) > len(others) + 1", "agreeing"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/lineage.py",
+        ("a restore hides no cluster that was used", " - others - used", " - others"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/prune.py",
+        ("a backup whose test can't be read isn't pruned", " if backup not in unreadable]", "]"),
+        ("an unreadable backup may protect others", "unneeded = [] if doubtful else ", "unneeded = "),
+        (
+            "data stays if its manifest can't be read",
+            "StoreError):\n        return True",
+            "StoreError):\n        return False",
+        ),
+        ("an unreadable backup may be the last verified one", "tested and not superseded and not force", "False"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/snapshot_file.py",
+        ("consent doesn't accept a file that is cut off", "if size < head.size:", "if False:"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/store.py",
+        ("a denied object that is listed isn't missing", "all(item.key != key for item in", "all(True for item in"),
+        (
+            "a denied object isn't missing without a listing",
+            "        except StoreError:\n            return False",
+            "        except StoreError:\n            return True",
+        ),
+    ),
+    *mutations(
+        "controllers/backup/plan.py",
+        (
+            "a backup of a deleted cluster is not taken from the next one",
+            "if uid is not None and (cluster is None or cluster.meta.uid != uid):",
+            "if not observed:",
+        ),
+        ("the EtcdBackup of a backup in another store is kept", "other.location == job.location and ", ""),
+        (
+            "the EtcdBackup of a backup that the store still has is kept",
+            " and not may_have(job.kept, other.meta.name)",
+            "",
+        ),
+    ),
+    *mutations(
+        "status/backups.py",
+        ("backups are healthy only if a restore finds them", "        restore_problems(observed, backups),\n", ""),
+        ("backups aren't healthy by the test of a lost one", "outdated := outdated_test(backups)", "outdated := None"),
+        ("backups of a replaced cluster aren't healthy", "if record.replaced or ", "if "),
     ),
 )
-
-SLOTS = mutations(
-    "plan/schedule.py",
-    ("clusters start at different times", "now >= latest + delay", "now >= latest"),
-    ("a backup is due exactly at its scheduled time", "<= minute)", "< minute)"),
-    (
-        "no scheduled time is missed when clocks are set back",
-        "(minute + CLOCK_CHANGE)",
-        "(minute + timedelta(minutes=1))",
-    ),
-)
-
-UPGRADES = mutations(
-    "plan/facts/upgrade_backup.py",
-    ("the user can disable backups before upgrades", " or not settings.before_upgrade", ""),
-    (
-        "a downgrade needs no backup",
-        ".minor <= parse_version(accepted).minor",
-        ".minor == parse_version(accepted).minor",
-    ),
-    ("an upgrade needs a new backup", "_is_new(each, now, fresh) and ", ""),
-    (
-        "an upgrade needs a backup that was restored successfully",
-        "return backup.phase is BackupPhase.COMPLETE and tested",
-        "return backup.finished",
-    ),
-    ("an upgrade needs a backup that was created for its version", "if each.version == asked", "if each.version"),
-)
-
-TAKEN = mutations(
-    "controllers/backup/plan.py",
-    (
-        "a backup that has ended never starts again",
-        "if observed.backup.phase is not None and observed.backup.finished:",
-        "if not observed.backup:",
-    ),
-    (
-        "a backup of a deleted cluster is not taken from the next one",
-        "if uid is not None and (cluster is None or cluster.meta.uid != uid):",
-        "if not observed:",
-    ),
-    ("two backups of a cluster never run together", "(*observed.running, *_ahead(observed))", "_ahead(observed)"),
-    (
-        "of several backups that are created together one starts",
-        "(*observed.running, *_ahead(observed))",
-        "observed.running",
-    ),
-    ("a paused cluster is not backed up", "    if cluster.spec.paused:\n", "    if not cluster:\n"),
-    ("a backup whose result was lost is repeated", "lost = job.manifest is None and job.succeeded", "lost = False"),
-    ("a backup does not wait for a lost node", "observed.at - job.pod_ends_by > POD_ENDS_WITHIN", "not job"),
-    ("a saved backup is never reported as failed", ' or "path" in observed.status', ""),
-    ("the EtcdBackup of a backup in another store is kept", "other.location == job.location and ", ""),
-    ("the EtcdBackup of a backup that the store still has is kept", " and not may_have(job.kept, other.meta.name)", ""),
-)
-
-ALL = (*SCHEDULED, *SLOTS, *UPGRADES, *TAKEN)

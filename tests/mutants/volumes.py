@@ -1,86 +1,145 @@
-"""Guards without which a volume would change, or a member would be replaced, for no reason."""
-
-from __future__ import annotations
+"""Guards without which a volume with data could be deleted or given up."""
 
 from tests.mutants.mutation import mutations
 
-VOLUMES = (
+ALL = (
     *mutations(
-        "plan/rules/objects.py",
+        "format1/read.py",
+        ("onScaleIn: Retain keeps volumes", ', "onScaleIn": "whenScaled"}', "}"),
+        ("an old default doesn't override whenScaled: Retain", " and part.get(new) == _DEFAULTS.get(new)", ""),
+        ("keepClaim keeps the volume", "renamed(each, CLEANUP)", '{**each, "retainVolume": False}'),
+    ),
+    *mutations(
+        "plan/facts/loss.py",
+        ("a member on a lost node is not replaced at once", "return self.replaceable <= now", "return True"),
         (
-            "before bootstrap no volume is expanded",
-            "    if not state.record.bootstrapped:\n        return None\n",
+            "a member that responds is not lost",
+            "if view is not None and (view.healthy or view.reads_ok) and not _wrong_member_data(state, member):",
+            "if view is None and not _wrong_member_data(state, member):",
+        ),
+        ("a member whose reads work is not lost", "(view.healthy or view.reads_ok)", "view.healthy"),
+        (
+            "a Pod's problem makes a member lost only if it is about data",
+            "pod.problem is not None and pod.problem.cause in _DATA:",
+            "pod.problem is not None:",
+        ),
+        (
+            "no node is lost if nodes can't be read",
+            " or isinstance(observed.nodes, Unknown) else observed.nodes.get(name)",
+            " else observed.nodes.get(name)",
+        ),
+    ),
+    *mutations(
+        "plan/rules/cleanup.py",
+        (
+            "objects are deleted only after the member was removed from etcd",
+            "        if _removed_from_etcd(state, leaving.member)\n",
             "",
         ),
-        ("volumes are expanded one at a time", "if claim.expanding and claim.size <= asked:\n", "if claim.lost:\n"),
         (
-            "an expansion that is no longer requested delays no other",
-            "if claim.expanding and claim.size <= asked:\n",
-            "if claim.expanding:\n",
-        ),
-        ("a claim without a volume is not expanded", "return claim.bound and (too_much", "return (too_much"),
-        (
-            "a claim size that the volume never reached can be reduced",
-            "claim.bound and (too_much or ",
-            "claim.bound and (",
+            "no object is deleted while no quorum responds",
+            "return membership is not None and state.etcd_member(member) is None",
+            "return state.etcd_member(member) is None",
         ),
         (
-            "a claim size is never reduced below that of the volume",
-            "claim.size > asked > (claim.capacity or 0)",
-            "claim.size > asked",
+            "no object is deleted of a member that etcd lists",
+            "return membership is not None and state.etcd_member(member) is None",
+            "return membership is not None",
         ),
-        ("a volume that can't be expanded is left alone", " and volume_mismatch(state, name) is None and", " and"),
+        ("an unrecorded member with a bound claim is kept", "if claim.bound or claim.lost}", "if claim.lost}"),
+        ("a recorded member is not cleaned up", "sorted(labelled - kept - named)", "sorted(labelled - kept)"),
         (
-            "a claim that is being deleted is not expanded",
-            " and not claim.meta.deleting:\n            size",
-            ":\n            size",
+            "unrecorded data is kept while etcd lists an unmanaged member",
+            "if membership is not None and not membership.unmanaged else",
+            "if membership is not None else",
+        ),
+        (
+            "a claim is deleted after its Pod has ended",
+            "grace=0 if away else None)\n        return\n",
+            "grace=0 if away else None)\n",
+        ),
+        (
+            "a claim that is retained is not deleted",
+            "claims = {} if retain_volume else observed.claims",
+            "claims = observed.claims",
+        ),
+        (
+            "a Pod on a ready node is not deleted by force",
+            "return node is not None and not node.ready",
+            "return node is not None",
+        ),
+        (
+            "a Pod is not deleted by force if nodes can't be read",
+            "if pod.node is None or isinstance(nodes, Unknown):\n        return False",
+            "if pod.node is None or isinstance(nodes, Unknown):\n        return True",
         ),
     ),
     *mutations(
-        "plan/facts/volumes.py",
+        "plan/rules/desired_members.py",
         (
-            "a volume that is larger than requested is kept",
-            "return claim.volume_bytes < whole_number(",
-            "return claim.volume_bytes != whole_number(",
+            "only a member that etcd does not list was removed",
+            "return member not in membership.entries and not elsewhere",
+            "return not elsewhere",
         ),
         (
-            "a volume that is larger than its claim counts with its size",
-            "return claim.volume_bytes <",
-            "return claim.size <",
+            "the data of a member that a user removed is kept",
+            "retain_volume=keep or name != ours)",
+            "retain_volume=keep)",
+        ),
+        ("whenScaled: Retain keeps the claim", "retain_volume=keep or name != ours)", "retain_volume=name != ours)"),
+        (
+            "a lost member that responds again is kept",
+            "            return name not in membership.in_quorum\n",
+            "            return True\n",
         ),
         (
-            "members are replaced for their volume only with Replace",
-            "if state.spec.storage.resize is Resize.REPLACE else None",
-            "if member else None",
+            "a member with a new volume votes before an old one is removed",
+            "+ _surge(state, record) - remaining",
+            "- remaining",
         ),
         (
-            "a volume that can be expanded is not replaced",
-            "is_too_small(state, claim) and not _may_expand",
-            "is_too_small(state, claim) or not _may_expand",
-        ),
-        ("any StorageClass will do if the spec names none", "return wanted is not None and claim", "return claim"),
-        (
-            "a volume of another StorageClass is outdated",
-            "and claim.class_name != wanted",
-            "and claim.class_name is None",
+            "a member that etcd lists with another address was not removed",
+            "any(member == entry.name or own_id == entry.id for entry in membership.unmanaged)",
+            "any(own_id == entry.id and not own_id for entry in membership.unmanaged)",
         ),
         (
-            "unknown StorageClasses may expand volumes",
-            "return state.spec.storage.resize is Resize.EXPAND",
-            "return False",
+            "a member that votes is not cleaned up",
+            "*(leaving for leaving in record.pending_cleanup if leaving.member not in votes),",
+            "*record.pending_cleanup,",
+        ),
+    ),
+    *mutations(
+        "plan/rules/lifecycle.py",
+        (
+            "no member stops if its volume would be deleted",
+            "    if at_risk:\n        return _keep_running(state, at_risk)\n",
+            "",
+        ),
+    ),
+    *mutations(
+        "plan/rules/pods.py",
+        (
+            "a voter keeps its Pod while its claim is being deleted",
+            "    waits = pod.member in state.record.joining and not pod.etcd_has_run\n",
+            "    waits = not pod.etcd_has_run\n",
         ),
         (
-            "with Replace, unknown StorageClasses may not expand volumes",
-            "return state.spec.storage.resize is Resize.EXPAND",
-            "return True",
+            "a member that may have data doesn't make room",
+            "member not in record.joining or bootstrap_disabled(state, member):",
+            "member not in record.joining:",
         ),
         (
-            "a member that has a volume does not wait for one",
-            "    if claim is None or claim.bound:\n",
-            "    if claim is None:\n",
+            "once clients can connect, no claim is deleted to make room",
+            "unused = not state.record.accepts_clients and claim is not None",
+            "unused = claim is not None",
         ),
-        ("a member without a problem does not wait for an outdated claim", "return waits and (", "return ("),
+    ),
+    *mutations(
+        "plan/rules/reconfiguration.py",
+        (
+            "a healthy member is not replaced",
+            "if name in membership.in_quorum or not may_remove_dead",
+            "if not may_remove_dead",
+        ),
     ),
 )
-
-ALL = VOLUMES

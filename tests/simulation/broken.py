@@ -2,44 +2,30 @@
 
 from __future__ import annotations
 
+import importlib
 import inspect
 from contextlib import contextmanager
-from dataclasses import dataclass
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
+
+from tests.mutants.mutation import mutated
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from tests.simulation.scenario import Scenario
-
-
-@dataclass(frozen=True, slots=True)
-class Fault:
-    """A bug to put into the operator: in the source of `module`, `wrong` replaces `right`.
-
-    `scenario` must then fail with a message that matches the regular expression `expected_message`.
-    """
-
-    says: str
-    module: ModuleType
-    right: str
-    wrong: str
-    scenario: Scenario
-    expected_message: str
+    from tests.mutants.mutation import Mutation
 
 
 @contextmanager
-def broken(fault: Fault) -> Iterator[None]:
-    """Run the body of the `with` statement with the fault, also in functions that were imported before.
+def broken(mutation: Mutation) -> Iterator[None]:
+    """Run the body of the `with` statement with the mutation, also in functions that were imported before.
 
-    Raises AssertionError unless `right` occurs exactly once in the source. The fault must then be updated.
+    Raises ValueError if the mutation doesn't match the source.
     """
-    source = inspect.getsource(fault.module)
-    assert source.count(fault.right) == 1, f"{fault.module.__name__} doesn't have exactly one {fault.right!r}"
-    changed: dict[str, Any] = {"__name__": fault.module.__name__}
-    exec(compile(source.replace(fault.right, fault.wrong), str(fault.module.__file__), "exec"), changed)  # noqa: S102
-    functions, others = _functions(vars(fault.module), fault.module), _functions(changed, fault.module)
+    module = importlib.import_module(f"etcd_operator.{mutation.module.removesuffix('.py').replace('/', '.')}")
+    changed: dict[str, Any] = {"__name__": module.__name__}
+    exec(compile(mutated(inspect.getsource(module), mutation), str(module.__file__), "exec"), changed)  # noqa: S102
+    functions, others = _functions(vars(module), module), _functions(changed, module)
     before = {name: function.__code__ for name, function in functions.items()}
     try:
         for name, function in functions.items():
