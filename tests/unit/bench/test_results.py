@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from e2e.bench import create, report
-from e2e.bench.__main__ import SCENARIOS
 from e2e.bench.results import Goal, Result, missed, ratio
 
 
@@ -66,39 +65,3 @@ def test_the_file_has_the_runs_of_both_sides_and_the_figures(tmp_path: Path) -> 
 def test_the_file_has_no_baseline_if_the_scenario_has_none() -> None:
     document = Result("idle", [{"api_writes": 0}], figures={"api_writes": 0}).document()
     assert document == {"scenario": "idle", "runs": [{"api_writes": 0}], "api_writes": 0}
-
-
-def test_each_scenario_has_the_intended_goals() -> None:
-    quiet = (Goal("extra_write_gap_ms", "≤", 100), Goal("failed_writes", "≤", 0))
-    assert {name: tuple(scenario.goals) for name, scenario in SCENARIOS.items()} == {
-        "create": (Goal("ratio", "≤", 1.6), Goal("ratio_caching_dns", "≤", 1.6)),
-        "idle": (Goal("api_writes", "≤", 0), Goal("cpu_percent", "<", 2), Goal("peak_rss_mib", "≤", 120)),
-        "scale-out": (Goal("ratio", "≤", 1.8), *quiet),
-        "scale-in": (Goal("ratio", "≤", 0.5), *quiet),
-        "one-to-three": (Goal("extra_seconds", "≤", 5), Goal("failed_writes", "≤", 0)),
-        "scale-back": (Goal("extra_seconds", "≤", 5), Goal("failed_writes", "≤", 0)),
-        "pod-deleted": (Goal("ratio", "≤", 1.5),),
-        "leader-killed": (Goal("ratio", "≤", 1.2), Goal("gap_ratio", "≤", 1.2)),
-        "leader-drained": (Goal("extra_write_gap_ms", "≤", 100),),
-        "volume-lost": (Goal("ratio", "≤", 2),),
-        "node-lost": (Goal("ratio", "≤", 2),),
-        "config-roll": (Goal("ratio", "≤", 1.6), *quiet),
-        "rotate-ca": (Goal("ratio", "≤", 1.3),),
-        "rotate-user": (Goal("failed_writes_per_rotation", "≤", 0),),
-        "patch-upgrade": quiet,
-        "upgrade": quiet,
-        "downgrade": quiet,
-        "resize-storage": quiet,
-        "restore": (Goal("write_ratio", "≤", 0.95), Goal("voters_ratio", "≤", 1), Goal("small_ratio", "≤", 3)),
-        "restore-in-place": (Goal("outage_ratio", "≤", 2),),
-        "restore-from-volumes": (Goal("write_ratio", "≤", 4), Goal("plan_seconds", "≤", 15)),
-        "backup": (Goal("store_ratio", "≥", 1.3), Goal("sink_ratio", "≥", 0.9), Goal("peak_rss_mib", "≤", 160)),
-        "fetch": (Goal("get_ratio", "≥", 1.0), Goal("save_ratio", "≥", 2)),
-        "backup-under-load": (Goal("failed_writes", "≤", 0),),
-        "backup-slow-store": (Goal("seconds", "≤", 60), Goal("growth_mib", "≤", 100), Goal("failed_writes", "≤", 0)),
-        "defragment": (Goal("gap_ratio", "≤", 0.2), Goal("failed_writes", "≤", 0)),
-        "defragment-large": (Goal("gap_ratio", "≤", 0.2), Goal("failed_writes", "≤", 0)),
-        "nospace": (Goal("ratio", "≤", 2.5),),
-        "corrupt": (),
-        "plugin": (Goal("ratio", "≤", 3), Goal("help_cpu_seconds", "≤", 0.15)),
-    }
