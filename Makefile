@@ -23,7 +23,7 @@ QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manif
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 .PHONY: demo cluster test test-all lint docs unit quick-simulation quick-integration quick-scenarios tools simulation mutants \
-	integration e2e scenarios serial-scenarios soak chaos bench image clean help
+	integration e2e scenarios serial-scenarios soak chaos bench etcd-releases image clean help
 
 demo: $(READY) ## Shows the operator at work, on a new local Kubernetes or on the one that KUBECONFIG names; MONITORING=1 for alerts
 	$(BIN)/python -m e2e.demo $(if $(filter-out 0,$(MONITORING)),--monitoring)
@@ -87,8 +87,11 @@ soak: simulation integration e2e ## Runs the tests with all repetitions, such as
 chaos: $(READY) ## Injects random faults for SECONDS=300 with SEED, and checks that no write was lost
 	$(BIN)/python -m e2e.chaos $(if $(SECONDS),--seconds $(SECONDS)) $(if $(SEED),--seed $(SEED))
 
-bench: $(READY) ## Compares the operator with a baseline; SCENARIO=create for one, ETCD=3.7.3 for a version
+bench: $(READY) ## Compares the operator with a baseline; SCENARIO=create for one, ETCD=3.7.5 for a version
 	$(BIN)/python -m e2e.bench $(if $(ETCD),--etcd $(ETCD)) $(SCENARIO)
+
+etcd-releases: $(READY) ## Compares the pinned versions of etcd and the tables of its defects with etcd's newest releases
+	$(BIN)/python -m deploy.etcd_releases
 
 image: $(READY) ## Builds the operator's image, localhost/etcd-operator:dev
 	$(BIN)/python -m e2e.cluster image

@@ -438,8 +438,8 @@ spec:
                     !self.version.matches('^3\\.(5\\.([12]?[0-9]|3[0-2])|6\\.([0-9]|1[0-3])|7\\.0)$')
                   fieldPath: .auth.enabled
                   message: >-
-                    with this version of etcd, clients can get around their permissions: use at least 3.5.33, 3.6.14 or
-                    3.7.1, or set allowUnsafeVersion: true
+                    with this version of etcd, clients can get around their permissions: use 3.5.37, 3.6.18, 3.7.5 or a
+                    newer release, or set allowUnsafeVersion: true
                 - rule: "!has(self.service) || self.service.type == 'ClusterIP' || self.tls.client == 'Mutual'"
                   fieldPath: .service.type
                   message: >-
@@ -671,17 +671,17 @@ spec:
                   maxLength: 16
                   x-kubernetes-validations:
                     - rule: self.matches('^(0|[1-9][0-9]*)\\.(0|[1-9][0-9]*)\\.(0|[1-9][0-9]*)$')
-                      message: use etcd's version in full and without v, such as 3.6.16
+                      message: use etcd's version in full and without v, such as 3.6.18
                     - rule: >-
                         self.matches('^3\\.[567]\\.[0-9]+$') ||
                         !self.matches('^(0|[1-9][0-9]*)\\.(0|[1-9][0-9]*)\\.(0|[1-9][0-9]*)$')
                       message: >-
-                        this operator runs etcd 3.5, 3.6 and 3.7: use a version of one of them, such as 3.5.35, 3.6.16
-                        or 3.7.3
+                        this operator runs etcd 3.5, 3.6 and 3.7: use a version of one of them, such as 3.5.37, 3.6.18
+                        or 3.7.5
                     - rule: "!self.matches('^3\\\\.5\\\\.([0-9]|10)$')"
                       message: >-
                         etcd 3.5.0 to 3.5.10 lacks health checks for Kubernetes and has known bugs that lose data: use a
-                        newer version, such as 3.5.35
+                        newer version, such as 3.5.37
                 image:
                   description: The image of etcd.
                   type: object
@@ -709,7 +709,7 @@ spec:
                       maxLength: 128
                       x-kubernetes-validations:
                         - rule: self.matches('^[A-Za-z0-9_][A-Za-z0-9_.-]*$')
-                          message: use only the tag, such as v3.6.16-hardened; a digest belongs in image.digest
+                          message: use only the tag, such as v3.6.18-hardened; a digest belongs in image.digest
                     digest:
                       description: The digest of an image with the etcd of spec.version. Nodes then ignore the tag.
                       type: string
@@ -1523,7 +1523,7 @@ spec:
                       x-kubernetes-list-type: set
                       items: {type: string, minLength: 1, maxLength: 63}
                 allowUnsafeVersion:
-                  description: Whether to allow versions with known issues, or versions unknown to this operator.
+                  description: Whether to allow old releases that are rejected because of known issues.
                   type: boolean
                   default: false
                 paused:

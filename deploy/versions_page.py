@@ -9,8 +9,10 @@ from pathlib import Path
 from e2e.cluster.versions import DEFAULT_KUBERNETES, KUBERNETES
 from etcd_operator.etcd.versions import (
     DEFECTS,
+    ENFORCES_PERMISSIONS,
     NEWEST,
     REQUIRED_BEFORE_UPGRADE,
+    WARNED_DEFECTS,
     Version,
     needs_snapshot,
     upgrade_path_problem,
@@ -38,8 +40,9 @@ which needs 1.31.
 | --- | --- | --- |
 {etcd}
 
-The operator rejects other releases of these minor versions unless `spec.allowUnsafeVersion` is true: older ones have
-[known issues](#releases-with-known-issues), and newer ones are untested.
+A newer release of these minor versions is accepted although it is untested, so a fix of etcd never has to wait for the
+operator. Older ones have [known issues](#releases-with-known-issues), and need `spec.allowUnsafeVersion`. Other minor
+versions are always rejected.
 
 ## Upgrade paths
 [Rollouts](../concepts/rollouts.md) describes what happens to the members.
@@ -50,15 +53,19 @@ The operator rejects other releases of these minor versions unless `spec.allowUn
 - *minor*: the same, but only once all members are healthy, none is being added or removed, and there is no alarm.
 - *minor, after a snapshot*: if the cluster has ever run 3.5, each member writes a snapshot before.
 - *minor, after a conversion*: etcd first converts its data to the format of the lower version.
-- *3.6.16 first*: the change is rejected until the cluster runs that version.
+- *3.6.18 first*: the change is rejected until the cluster runs that version.
 
-During an upgrade you can always go back to a version that a member still runs.
+Newer releases have the same paths as the tested ones. During an upgrade you can always go back to a version that a
+member still runs.
 
 ## Releases with known issues
 
-| Fixed in | In earlier releases | Source |
-| --- | --- | --- |
+| Fixed in | In earlier releases | The operator | Source |
+| --- | --- | --- | --- |
 {defects}
+
+A cluster that runs such a release has the warning [KnownDefect](../runbooks/KnownDefect.md). Before {permissions},
+clients can also [get around their permissions](../runbooks/PermissionsBypassable.md).
 """
 
 
@@ -102,7 +109,14 @@ def rendered() -> str:
     for first, last in sources():
         name = str(first) if first == last else f"{first} to {last}"
         rows.append(f"| {name} | {' | '.join(way(first, target) for target in targets)} |")
-    return TEXT.format(kubernetes=_kubernetes(), etcd=_etcd(), ways="\n".join(rows), defects=_defects())
+    *others, highest = map(str, ENFORCES_PERMISSIONS.values())
+    return TEXT.format(
+        kubernetes=_kubernetes(),
+        etcd=_etcd(),
+        ways="\n".join(rows),
+        defects=_defects(),
+        permissions=f"{', '.join(others)} and {highest}",
+    )
 
 
 def _kubernetes() -> str:
@@ -114,13 +128,14 @@ def _kubernetes() -> str:
 
 def _etcd() -> str:
     return "\n".join(
-        f"| 3.{minor} | {oldest_accepted(minor)} to {newest} | {newest} |" for minor, newest in sorted(NEWEST.items())
+        f"| 3.{minor} | {oldest_accepted(minor)} and newer | {newest} |" for minor, newest in sorted(NEWEST.items())
     )
 
 
 def _defects() -> str:
     rows = []
-    for defect in sorted(DEFECTS, key=lambda one: one.fixed):
-        source = "etcd's changelog" if defect.source is None else f"[etcd's report]({defect.source})"
-        rows.append(f"| {defect.fixed} | {defect.what} | {source} |")
+    for defect in sorted((*DEFECTS, *WARNED_DEFECTS), key=lambda one: one.fixed):
+        action, origin = ("rejects them", "etcd's changelog") if defect in DEFECTS else ("warns", "etcd's source code")
+        source = origin if defect.source is None else f"[etcd's report]({defect.source})"
+        rows.append(f"| {defect.fixed} | {defect.what} | {action} | {source} |")
     return "\n".join(rows)

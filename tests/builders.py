@@ -245,7 +245,7 @@ def a_member_list(*members: Member, cluster_id: int = CLUSTER_ID) -> MemberList:
     return MemberList(cluster_id=cluster_id, members=members, answered_by=members[0].id)
 
 
-def a_status(member: Member, *, leader: Member, version: str = "3.6.16", revision: int = 1) -> Status:
+def a_status(member: Member, *, leader: Member, version: str = "3.6.18", revision: int = 1) -> Status:
     """Return what `member` reports about itself."""
     return Status(
         cluster_id=CLUSTER_ID,

@@ -16,8 +16,8 @@ CRD = Path(__file__).parents[1] / "crds" / "etcdcluster.yaml"
 
 
 def shortest() -> dict[str, Any]:
-    """Return a spec for three members of etcd 3.6.16, with all defaults and an image that doesn't exist."""
-    spec: dict[str, Any] = {"replicas": 3, "version": "3.6.16", "image": {"repository": "example.com/etcd"}}
+    """Return a spec for three members of etcd 3.6.18, with all defaults and an image that doesn't exist."""
+    spec: dict[str, Any] = {"replicas": 3, "version": "3.6.18", "image": {"repository": "example.com/etcd"}}
     _complete(spec, _schema())
     return spec
 

@@ -22,7 +22,7 @@ def ensure(program: str, *, version: str | None = None) -> Path:
 
     `program` is kube-apiserver, kube-controller-manager, kube-scheduler, kube-proxy, kubelet, kubectl, etcd, etcdctl,
     etcdutl, actionlint, coredns, helm, local-path-provisioner, prometheus, promtool or versitygw. `version` is only for
-    the three of etcd: a minor version (`3.6`, the default) or a release (`3.6.16`). $KUBERNETES selects the version of
+    the three of etcd: a minor version (`3.6`, the default) or a release (`3.6.18`). $KUBERNETES selects the version of
     Kubernetes.
 
     Raises ValueError for an unknown program or version, and LocalClusterError if a download or build fails.

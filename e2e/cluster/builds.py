@@ -96,7 +96,7 @@ class GoModule:
 
 
 def etcd(version: str) -> GoModule:
-    """Return the module of etcd `version` (`3.6` or `3.6.16`). Raises ValueError for an unknown version."""
+    """Return the module of etcd `version` (`3.6` or `3.6.18`). Raises ValueError for an unknown version."""
     release = versions.etcd_release(version)
     minor = release.rpartition(".")[0]
     folder = f"etcd-{minor if release == versions.ETCD[minor] else release}"
@@ -149,4 +149,12 @@ ALERTMANAGER = GoModule(
     version=versions.ALERTMANAGER,
     programs={"alertmanager": "github.com/prometheus/alertmanager/cmd/alertmanager"},
     usual_seconds=60,
+)
+CERT_MANAGER_MODULE = "github.com/cert-manager/cert-manager"
+CERT_MANAGER = GoModule(
+    name="cert-manager",
+    folder="cert-manager",
+    version=versions.CERT_MANAGER,
+    programs={"cert-manager": "."},
+    usual_seconds=240,
 )

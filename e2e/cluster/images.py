@@ -75,7 +75,7 @@ def busybox() -> Image:
 
 
 def etcd(version: str) -> Image:
-    """Return the image of etcd `version` (`3.6` or `3.6.16`). It has no shell, and also has the public image's name."""
+    """Return the image of etcd `version` (`3.6` or `3.6.18`). It has no shell, and also has the public image's name."""
     release, folder = versions.etcd_release(version), etcd_programs(version)
     files = {f"/usr/local/bin/{program}": folder / program for program in ("etcd", "etcdctl", "etcdutl")}
     names = (f"localhost/etcd:v{release}", f"{PUBLIC_ETCD}:v{release}")

@@ -11,16 +11,17 @@ KUBERNETES: Final = MappingProxyType({"1.31": "1.31.4", "1.34": "1.34.3"})
 
 DEFAULT_KUBERNETES: Final = "1.34"
 
-ETCD: Final = MappingProxyType({"3.5": "3.5.35", "3.6": "3.6.16", "3.7": "3.7.3"})
+ETCD: Final = MappingProxyType({"3.5": "3.5.37", "3.6": "3.6.18", "3.7": "3.7.5"})
 """The release of each minor version that the operator supports."""
 
 MINOR_VERSIONS: Final = tuple(ETCD)
 """The versions whose images the nodes get by default."""
 
-PREVIOUS_ETCD: Final = MappingProxyType({"3.6": "3.6.15"})
-"""An earlier release, for changes between releases of one minor version. It is built on first use."""
+PREVIOUS_ETCD: Final = MappingProxyType({"3.6": "3.6.16"})
+"""The release that earlier operators run, also for changes within a minor version. It is built on first use."""
 
 ACTIONLINT: Final = "1.7.12"
+CERT_MANAGER: Final = "1.21.3"
 COREDNS: Final = "1.8.4"
 KUBE_ROUTER: Final = "2.1.0"
 LOCAL_PATH: Final = "0.0.30"

@@ -1,4 +1,4 @@
 apiVersion: etcd-operator.dev/v1alpha1
 kind: EtcdCluster
 metadata: {name: orders}
-spec: {replicas: 3, version: 3.6.16, maintenance: {}}
+spec: {replicas: 3, version: 3.6.18, maintenance: {}}

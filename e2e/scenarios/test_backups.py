@@ -213,13 +213,13 @@ def test_authentication_without_client_certificates_is_reported_and_restarts_no_
 def test_an_upgrade_to_another_minor_version_waits_for_a_backup(cluster: Cluster, kube: Kube, namespace: str) -> None:
     Store(kube, namespace).start(cluster)
     orders = EtcdCluster(kube, namespace).apply(replicas=1, backup={"storeName": "prod"}).becomes_healthy()
-    orders.change(version="3.7.3")
+    orders.change(version="3.7.5")
 
     def saved() -> str:
         version = orders.status()["version"]  # first: the backup may complete between the two reads
-        found = [each for name, each in _backups(orders).items() if name.endswith("-before-3.7.3")]
+        found = [each for name, each in _backups(orders).items() if name.endswith("-before-3.7.5")]
         assert found, "no backup for the new version"
-        if found[0].get("status", {}).get("phase") != "Complete" and version != "3.6.16":
+        if found[0].get("status", {}).get("phase") != "Complete" and version != "3.6.18":
             pytest.fail("the upgrade didn't wait for its backup")
         assert found[0].get("status", {}).get("phase") == "Complete", found[0].get("status")
         return str(found[0]["status"]["restoreTest"]["result"])
@@ -227,6 +227,6 @@ def test_an_upgrade_to_another_minor_version_waits_for_a_backup(cluster: Cluster
     assert eventually(saved) == "Passed"
 
     def upgraded() -> None:
-        assert orders.status()["version"] == "3.7.3", orders.status()["plan"]
+        assert orders.status()["version"] == "3.7.5", orders.status()["plan"]
 
     eventually(upgraded)

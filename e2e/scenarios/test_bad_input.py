@@ -18,7 +18,7 @@ from etcd_operator.resources.names import Identity
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_UID, MEMBER, SERVING, TRUE
 from etcd_operator.resources.pod import ETCD_CONTAINER
 
-OTHER_VERSION = "3.7.3"
+OTHER_VERSION = "3.7.5"
 """Another version whose image the nodes have."""
 
 ELSEWHERE = "https://127.0.0.1:9"

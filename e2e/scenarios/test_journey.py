@@ -17,7 +17,7 @@ from e2e.support.store import Store, secret
 from e2e.support.waiting import eventually
 from etcd_operator.resources.restore_pod import IDENTITY_KEY
 
-NEXT_VERSION = "3.7.3"
+NEXT_VERSION = "3.7.5"
 
 SPEC = {
     "backup": {"storeName": "prod"},

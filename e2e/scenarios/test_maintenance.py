@@ -33,7 +33,7 @@ def _sizes(orders):
         return [status.db_size for status in etcd.statuses().values()]
 
 
-@pytest.mark.parametrize("version", ["3.5.35", "3.7.3"])
+@pytest.mark.parametrize("version", ["3.5.37", "3.7.5"])
 def test_an_annotation_defragments_each_member_while_clients_write(cluster, orders, version):
     cluster.have_etcd(version)
     orders.apply(version=version).becomes_healthy()

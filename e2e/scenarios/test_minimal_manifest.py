@@ -28,7 +28,7 @@ REFUSED = r"(?i)certificate|unknown.ca|reset|EOF"
 """The errors of a rejected handshake. They depend on the TLS version and on which side closes first."""
 
 
-@pytest.fixture(scope="module", params=each_etcd(["3.5.35", "3.7.3", VERSION]))
+@pytest.fixture(scope="module", params=each_etcd(["3.5.37", "3.7.5", VERSION]))
 def version(request: pytest.FixtureRequest) -> str:
     """One release of each supported minor version."""
     found: str = request.param

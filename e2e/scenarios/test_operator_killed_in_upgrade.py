@@ -13,7 +13,7 @@ from e2e.support.operator import Operator
 from e2e.support.waiting import eventually
 from etcd_operator.resources.ownership import SERVING
 
-OLD, NEW = "3.5.35", "3.6.16"
+OLD, NEW = "3.5.37", "3.6.18"
 
 
 class Stage(IntEnum):

@@ -51,6 +51,7 @@ def clusters(kube, namespaces):
 @pytest.mark.usefixtures("nodes")
 def test_the_clusters_of_a_release_continue_after_the_upgrade(operator, release, checkout, clusters):
     stable, growing, shrinking = clusters.values()
+    operator.cluster.have_etcd(release.manifest()["spec"]["version"])
     with ExitStack() as upgrade, ExitStack() as removal_held:
         with operator.replaced_by(checkout):
             _create(release, clusters)

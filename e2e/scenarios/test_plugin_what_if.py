@@ -28,7 +28,7 @@ def _pods(orders):
 
 
 def test_a_resize_and_an_upgrade_go_as_predicted(cluster, orders, plugin, tmp_path):
-    cluster.have_etcd("3.7.3")
+    cluster.have_etcd("3.7.5")
     orders.apply(replicas=1).becomes_healthy()
     before = _pods(orders)
     growth = _predict(plugin, "orders", "--replicas=3")
@@ -37,10 +37,10 @@ def test_a_resize_and_an_upgrade_go_as_predicted(cluster, orders, plugin, tmp_pa
     assert (growth["adds"], growth["restarts"]) == (len(after) - len(before), [])
     assert all(after[name]["uid"] == pod["uid"] for name, pod in before.items())
 
-    (file := tmp_path / "orders.yaml").write_text(yaml.safe_dump(manifest(version="3.7.3")))
+    (file := tmp_path / "orders.yaml").write_text(yaml.safe_dump(manifest(version="3.7.5")))
     upgrade = _predict(plugin, "-f", str(file))
-    orders.apply(version="3.7.3")
-    eventually(lambda: orders.runs("3.7.3"))
+    orders.apply(version="3.7.5")
+    eventually(lambda: orders.runs("3.7.5"))
     pods = _pods(orders)
     assert upgrade["restarts"] == sorted(orders.members(), key=lambda name: pods[name]["creationTimestamp"])
 
@@ -48,7 +48,7 @@ def test_a_resize_and_an_upgrade_go_as_predicted(cluster, orders, plugin, tmp_pa
     orders.scale(1)
     assert set(shrinking["removes"]) == pods.keys() - orders.becomes_healthy().members()
 
-    larger = manifest(replicas=1, version="3.7.3", storage={"size": "9Gi", "whenDeleted": "Delete"})
+    larger = manifest(replicas=1, version="3.7.5", storage={"size": "9Gi", "whenDeleted": "Delete"})
     file.write_text(yaml.safe_dump(larger))
     (blocked,) = _predict(plugin, "-f", str(file), code=3)["blocked"]
     orders.kube.apply(larger, namespace=orders.namespace)

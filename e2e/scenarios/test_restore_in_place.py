@@ -22,7 +22,7 @@ from etcd_operator.resources.restore_pod import IDENTITY_KEY
 from tests.integration.backup import etcd_process
 
 IDENTITY = pyrage.x25519.Identity.generate()
-NEWER_VERSION = "3.7.3"
+NEWER_VERSION = "3.7.5"
 BALLAST = 2**21
 """Random bytes in the database. No backup is smaller."""
 

@@ -2,13 +2,14 @@
 
 import pytest
 
+from e2e.cluster.versions import PREVIOUS_ETCD
 from e2e.support.guarantees import writing
 from e2e.support.invariants import all_members_have_the_same_data, has_exactly
 from e2e.support.nodes import signal_container
 from e2e.support.waiting import eventually, throughout
 from etcd_operator.resources.pod import ETCD_CONTAINER
 
-OLD, MIDDLE, NEW = "3.5.35", "3.6.16", "3.7.3"
+OLD, MIDDLE, NEW = "3.5.37", "3.6.18", "3.7.5"
 
 
 def test_a_cluster_is_upgraded_twice_and_then_downgraded(orders):
@@ -16,6 +17,18 @@ def test_a_cluster_is_upgraded_twice_and_then_downgraded(orders):
     orders.apply(version=OLD).becomes_healthy()
     for version in (MIDDLE, NEW, MIDDLE):
         _changes_every_member(orders, version)
+
+
+def test_a_release_with_known_defects_is_reported_until_a_change_of_the_version_replaces_it(orders, cluster):
+    earlier = PREVIOUS_ETCD["3.6"]
+    cluster.have_etcd(earlier)
+    orders.apply(version=earlier, auth={"enabled": True}).becomes_healthy()
+    advice = {each["reason"]: each["message"].rpartition(": ")[2] for each in orders.status()["warnings"]}
+    assert advice["KnownDefect"] == advice["PermissionsBypassable"] == f"set version to {MIDDLE}"
+    _changes_every_member(orders, MIDDLE)
+    assert not {"KnownDefect", "PermissionsBypassable"} & {
+        each["reason"] for each in orders.status().get("warnings", ())
+    }
 
 
 @pytest.mark.parametrize(("former", "version"), [(OLD, NEW), (NEW, OLD)], ids=["upgrade", "downgrade"])

@@ -9,7 +9,7 @@ from e2e.support.waiting import DEADLINE, eventually
 from etcd_operator.api import API_VERSION
 from etcd_operator.resources.ownership import CLUSTER, KEPT_CA, KIND
 
-VERSION = "3.6.16"
+VERSION = "3.6.18"
 
 NO_SUCH_VERSION = "3.6.13"
 """A version that the API accepts, but whose image neither a registry nor a node has."""

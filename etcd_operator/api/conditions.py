@@ -182,6 +182,7 @@ class WarningReason(Word):
     OLD_MEMBERS_MAY_RUN = "OldMembersMayRun", "Members of a replaced cluster may still run on unreachable nodes."
     CLIENT_USER_MISSING = "ClientUserMissing", "The restored etcd doesn't have the user of the client certificate."
     CLIENT_USER_UNMANAGED = "ClientUserUnmanaged", "`auth.defaultClient` has no effect on a user that was made by hand."
+    KNOWN_DEFECT = "KnownDefect", "Members run a release of etcd with a known defect that affects data."
     PERMISSIONS_BYPASSABLE = "PermissionsBypassable", "Members run a release of etcd whose permissions can be bypassed."
     EARLIER_BACKUPS = "EarlierBackups", "The store has backups of an earlier cluster with this name."
     CA_EXPIRING = "CAExpiring", "A CA, or the server certificate from your Secret, expires soon."

@@ -9,7 +9,7 @@ _VERSION = re.compile(r"(0|[1-9][0-9]*)\.(0|[1-9][0-9]*)\.(0|[1-9][0-9]*)")
 
 @dataclass(frozen=True, slots=True, order=True)
 class Version:
-    """An etcd release, such as 3.6.16. Can be compared and formatted."""
+    """An etcd release, such as 3.6.18. Can be compared and formatted."""
 
     major: int
     minor: int
@@ -51,8 +51,11 @@ _FLAGS = {
 }
 
 
-NEWEST = {5: Version(3, 5, 35), 6: Version(3, 6, 16), 7: Version(3, 7, 3)}
-"""The newest release of each minor version that was tested with this operator, for messages."""
+NEWEST = {5: Version(3, 5, 37), 6: Version(3, 6, 18), 7: Version(3, 7, 5)}
+"""The newest release of each minor version that was tested with this operator, for messages.
+
+Newer ones are accepted, so that a security fix doesn't have to wait for a release of the operator.
+"""
 
 REQUIRED_BEFORE_UPGRADE = {6: Version(3, 5, 32), 7: Version(3, 6, 11)}
 """The release that all members must run before the first one is upgraded to this minor version.
@@ -68,7 +71,8 @@ READS_NONE_OF_3_5 = Version(3, 7, 0)
 It panics with "execute job failed: unmarshal should never fail". 3.5 publishes the address of a member as a v2 request,
 which 3.6 can still read (its applyEntryNormal) and 3.7 can't (its apply.Apply). Tested with 3.5.35, 3.6.16 and 3.7.3: a
 cluster that was upgraded without a snapshot in 3.6 doesn't start with 3.7. By default, etcd only writes a snapshot
-after `--snapshot-count` entries.
+after `--snapshot-count` entries. By its source, 3.7.4 skips these entries. The snapshot is still needed, because
+members may change to any release of 3.7 afterwards.
 """
 
 
@@ -87,6 +91,10 @@ class Defect:
     fixed: Version
     what: str
     source: str | None = None
+
+    def affects(self, version: Version) -> bool:
+        """Return whether this release has the issue."""
+        return version.minor == self.fixed.minor and version < self.fixed
 
 
 _ETCD = "https://github.com/etcd-io/etcd"
@@ -108,29 +116,52 @@ DEFECTS = (
     Defect(Version(3, 5, 28), "a member whose process was paused may return old data"),
     Defect(Version(3, 6, 9), "a member whose process was paused may return old data"),
 )
-"""Known issues that affect data, most serious first. From etcd's CHANGELOG and the linked reports."""
+"""Known issues for which a release is rejected, most serious first. From etcd's CHANGELOG and the linked reports.
+
+A new row would reject manifests that earlier releases of the operator accept. Add it to `WARNED_DEFECTS` instead.
+"""
+
+WARNED_DEFECTS = tuple(
+    Defect(fixed, "a member whose machine crashes right after a defragmentation may lose writes")
+    for fixed in (Version(3, 5, 37), Version(3, 6, 18), Version(3, 7, 5))
+)
+"""Known issues that only cause a warning.
+
+`defrag` in etcd's backend.go renames the new database without syncing its directory. The defragmentation at a start,
+which the operator uses, calls the same function. It still runs: a full database accepts no writes at all, and the other
+members have the data.
+"""
 
 
 def known_issue(version: Version) -> str | None:
-    """Return why this release should not be used and what to write instead, or None."""
-    newest = NEWEST[version.minor]
-    way = f"use {newest}, or spec.allowUnsafeVersion: true to run it anyway"
+    """Return why this release is rejected and what to write instead, or None."""
+    way = f"use {NEWEST[version.minor]}, or spec.allowUnsafeVersion: true to run it anyway"
     for defect in DEFECTS:
-        if version.minor == defect.fixed.minor and version < defect.fixed:
+        if defect.affects(version):
             return f"with etcd {version} {defect.what}, fixed in {defect.fixed}: {way}"
-    if version > newest:
-        return f"etcd {version} is newer than {newest}, which this operator was tested with: {way}"
     return None
 
 
-ENFORCES_PERMISSIONS = {5: Version(3, 5, 33), 6: Version(3, 6, 14), 7: Version(3, 7, 1)}
-"""The first releases without a known way around permissions. From etcd's security releases of March to July 2026."""
+def defects_of(version: Version) -> tuple[Defect, ...]:
+    """Return all known issues of a release that affect data, most serious first."""
+    return tuple(defect for defect in (*DEFECTS, *WARNED_DEFECTS) if defect.affects(version))
+
+
+ENFORCES_PERMISSIONS = {5: Version(3, 5, 37), 6: Version(3, 6, 18), 7: Version(3, 7, 1)}
+"""The first releases without a known way around permissions.
+
+3.5.35 and 3.6.16 take a `range_end` that is present but empty for one key when they check permissions, and for all
+following keys when they read. 3.7.5 has the same fix in `mkGteRange`, but 3.7 decodes that field as absent.
+"""
+
+ACCEPTS_AUTH = {5: Version(3, 5, 33), 6: Version(3, 6, 14), 7: Version(3, 7, 1)}
+"""The first releases with which the API accepts `auth.enabled`. From etcd's security releases of March to July 2026."""
 
 
 def defragmentation_defect(version: Version) -> str | None:
     """Return why this release must not defragment, even with `allowUnsafeVersion`; None if it may."""
     for defect in DEFECTS:
-        if "defragment" in defect.what and version.minor == defect.fixed.minor and version < defect.fixed:
+        if "defragment" in defect.what and defect.affects(version):
             return f"with etcd {version} {defect.what}: set version to {NEWEST[version.minor]}"
     return None
 
@@ -234,17 +265,17 @@ def knows_flag(version: Version, name: str) -> bool:
 
 
 def parse_version(text: str) -> Version:
-    """Parse a version such as "3.6.16". Raises ValueError with a message for users.
+    """Parse a version such as "3.6.18". Raises ValueError with a message for users.
 
     Only versions with a supported minor are accepted, so `flags_of` works for every parsed version.
     """
     found = _VERSION.fullmatch(text)
     if found is None:
-        raise ValueError(f'"{text}" is not a version of etcd: use three numbers, for example 3.6.16')
+        raise ValueError(f'"{text}" is not a version of etcd: use three numbers, for example 3.6.18')
     version = Version(*(int(part) for part in found.groups()))
     if (version.major, version.minor) not in _FLAGS:
         supported = ", ".join(f"{major}.{minor}" for major, minor in sorted(_FLAGS))
-        raise ValueError(f"etcd {version} is not supported: use a version of {supported}, for example 3.6.16")
+        raise ValueError(f"etcd {version} is not supported: use a version of {supported}, for example 3.6.18")
     return version
 
 

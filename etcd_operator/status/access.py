@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import WarningReason
 from etcd_operator.api.user import DefaultClient, UserReason
 from etcd_operator.etcd.auth import ROOT, AuthStore
-from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, NEWEST, running_version
+from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, NEWEST
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.auth import (
     changes_for,
@@ -24,6 +24,7 @@ from etcd_operator.resources.ownership import ROTATE
 from etcd_operator.resources.policies import policy_names
 from etcd_operator.resources.secret import CA_BUNDLE
 from etcd_operator.resources.users import CLIENT_ROLE, USERNAME, role_of, secret_of, user_of
+from etcd_operator.status.versions import releases_in_use
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -145,8 +146,7 @@ def _bypassable(observed: Observation) -> str | None:
     is_enabled = isinstance(observed.auth, AuthStore) and observed.auth.status.enabled
     if not (is_enabled or (settings is not None and settings.enabled)):
         return None
-    statuses = (view.status for view in observed.etcd.views.values())
-    running = (running_version(each.version) for each in statuses if not isinstance(each, Unknown))
+    running = releases_in_use(observed)
     oldest = min((each for each in running if each < ENFORCES_PERMISSIONS.get(each.minor, each)), default=None)
     if oldest is None:
         return None

@@ -16,6 +16,7 @@ from etcd_operator.status.backup_warnings import backup_warnings
 from etcd_operator.status.capacity import almost_full, low_memory, small_volume
 from etcd_operator.status.certificates import certificate_warnings
 from etcd_operator.status.maintenance import fragmented, uncompared
+from etcd_operator.status.versions import known_defect
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -45,6 +46,7 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         WarningReason.CLIENT_USER_MISSING: _missing_user(observed),
         WarningReason.OLD_MEMBERS_MAY_RUN: _old_members(observed),
         WarningReason.UNUSED_VOLUMES: _unused_volumes(observed),
+        WarningReason.KNOWN_DEFECT: known_defect(observed),
         **certificate_warnings(observed),
         **backup_warnings(observed),
         **auth_warnings(observed),

@@ -35,7 +35,7 @@ _COMMANDS = {
     **dict.fromkeys(("NodeUnavailable", "UnevenSpread", "MembersMayRun", "OldMembersMayRun"), ("get nodes",)),
     **dict.fromkeys(("BackupNotFound", "BackupRejected", "BackupsLost", "BackupsMissed", "EarlierBackups"), _BACKUPS),
     **dict.fromkeys(("VersionRejected", "VolumeReplacementRequired", "InvalidWindow"), _EDIT),
-    **dict.fromkeys(("MemoryLimitTooLow", "VolumeTooSmall"), _EDIT),
+    **dict.fromkeys(("MemoryLimitTooLow", "VolumeTooSmall", "KnownDefect", "PermissionsBypassable"), _EDIT),
 }
 _EVENTS = ("etcd events NAME",)
 _ALARMS = {

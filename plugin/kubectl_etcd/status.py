@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import quorum
+from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, defects_of, running_version
 from etcd_operator.resources.ownership import CLUSTER_UID
 from kubectl_etcd import clusters
 from kubectl_etcd import health as healths
@@ -111,6 +113,7 @@ def summary(health: Health) -> Json:
         "mayFail": health.may_fail,
         "leader": health.leader,
         "alarms": health.alarms,
+        "knownDefects": known_defects(health),
         "members": [_member_summary(member) for member in health.members],
         "backup": health.status.get("backup"),
         "plan": health.status.get("plan"),
@@ -118,6 +121,20 @@ def summary(health: Health) -> Json:
             {"reason": each.reason, "message": each.message, "urgent": each.urgent} for each in findings(health)
         ],
     }
+
+
+def known_defects(health: Health) -> list[str]:
+    """Return the defects of the releases that members run. The plugin may know more of them than the operator."""
+    reported = {health.status.get("version"), *(member.version for member in health.members)}
+    has_auth = health.status.get("auth", {}).get("enabled") or health.cluster["spec"].get("auth", {}).get("enabled")
+    found = []
+    for text in sorted(filter(None, reported)):
+        with suppress(ValueError):
+            version = running_version(text)
+            found += [f"with etcd {version} {each.what}, fixed in {each.fixed}" for each in defects_of(version)]
+            if has_auth and version < (fixed := ENFORCES_PERMISSIONS.get(version.minor, version)):
+                found.append(f"with etcd {version} clients can get around their permissions, fixed in {fixed}")
+    return found
 
 
 def _member_summary(member: Member) -> Json:
@@ -195,6 +212,7 @@ def _member_row(member: Member) -> tuple[Part, ...]:
 def _cluster_row(health: Health, now: datetime) -> tuple[Part, ...]:
     found, tested = findings(health), health.status.get("backup", {}).get("lastTested")
     reasons = ", ".join(dict.fromkeys(each.reason for each in found))
+    version = health.status.get("version", "-")
     nothing = Styled("no", DIM) if health.operator.running and not health.is_behind else Styled("not known", WARN)
     return (
         clusters.namespace_of(health.cluster),
@@ -202,7 +220,7 @@ def _cluster_row(health: Health, now: datetime) -> tuple[Part, ...]:
         _phase(health),
         f"{'?' if health.phase == 'Unknown' else health.healthy}/{len(health.voters)}",
         "-" if health.may_fail is None else str(health.may_fail),
-        health.status.get("version", "-"),
+        Styled(f"{version} (known defect)", WARN) if known_defects(health) else version,
         f"{age(tested['time'], now)} ago" if tested else "-",
         Styled(reasons, BAD if any(each.urgent for each in found) else WARN) if found else nothing,
     )

@@ -162,7 +162,7 @@ def test_kubectl_runs_the_plugin_alone(venv, source, apiserver):
         "apiVersion": "etcd-operator.dev/v1alpha1",
         "kind": "EtcdCluster",
         "metadata": {"name": "orders"},
-        "spec": {"replicas": 3, "version": "3.6.16"},
+        "spec": {"replicas": 3, "version": "3.6.18"},
     }
     path = f"/apis/etcd-operator.dev/v1alpha1/namespaces/{namespace}/etcdclusters"
     apiserver.request("POST", path, cluster)

@@ -186,7 +186,7 @@ def test_layers_that_the_nodes_already_have_are_not_sent_again(tmp_path: Path) -
     [
         ("busybox:1", "docker.io/library/busybox:1"),
         ("rancher/a:1", "docker.io/rancher/a:1"),
-        ("localhost/etcd:v3.6.16", "localhost/etcd:v3.6.16"),
+        ("localhost/etcd:v3.6.18", "localhost/etcd:v3.6.18"),
         ("localhost:5000/a:1", "localhost:5000/a:1"),
         ("ghcr.io/a/b:1", "ghcr.io/a/b:1"),
     ],

@@ -75,7 +75,7 @@ class OwnNamespace:
             "apiVersion": "etcd-operator.dev/v1alpha1",
             "kind": "EtcdCluster",
             "metadata": {"name": name},
-            "spec": {"replicas": 3, "version": "3.6.16"},
+            "spec": {"replicas": 3, "version": "3.6.18"},
         }
         return self.server.request("POST", self.cluster("", namespace=namespace), body)
 

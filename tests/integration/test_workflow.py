@@ -13,9 +13,9 @@ JOBS = yaml.safe_load(WORKFLOW.read_text())["jobs"]
 VERSION = yaml.safe_load((CHART / "Chart.yaml").read_text())["version"]
 
 
-def test_actionlint_accepts_the_workflow():
+def test_actionlint_accepts_the_workflows():
     # Otherwise the result depends on whether this machine has these two linters.
-    command = [binaries.ensure("actionlint"), "-shellcheck=", "-pyflakes=", WORKFLOW]
+    command = [binaries.ensure("actionlint"), "-shellcheck=", "-pyflakes=", *WORKFLOW.parent.iterdir()]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -71,7 +71,7 @@ class World:
         """Return a cluster that has just bootstrapped, with an existing store. By default, backups are hourly."""
         server = ApiServer(start)
         body = cluster_json(backup=backup_settings(restoreTest="Always", retention={"last": KEPT}, **settings))
-        body["status"] = {"clusterID": "1", "membership": {"voters": ["orders-bbbbb"], "targetVersion": "3.6.16"}}
+        body["status"] = {"clusterID": "1", "membership": {"voters": ["orders-bbbbb"], "targetVersion": "3.6.18"}}
         server.create(Kind.CLUSTER, IDENTITY.namespace, body)
         store = {"metadata": {"name": "prod"}, "spec": {"s3": {"bucket": "backups"}}}
         server.create(Kind.STORE, IDENTITY.namespace, store)
@@ -202,7 +202,7 @@ def manifest(cluster: str, uid: str, name: str, at: datetime) -> Json:
         "durationSeconds": 1,
         "snapshot": {"sizeBytes": 1, "revision": 1},
         "data": {"sizeBytes": 1},
-        "etcd": {"version": "3.6.16"},
+        "etcd": {"version": "3.6.18"},
     }
 
 

@@ -70,7 +70,7 @@ CORRECTED = (
         "created with an image that does not exist, then corrected",
         outcomes.healthy(3),
         spec({"version": "3.6.15"}),
-        (events.change("version changes to 3.6.16", {"version": "3.6.16"}, when=triggers.settled),),
+        (events.change("version changes to 3.6.18", {"version": "3.6.18"}, when=triggers.settled),),
         before=_without_image,
         disturbed_after=1,
     ),

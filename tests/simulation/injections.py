@@ -97,8 +97,8 @@ _RUNNING = (
         "the version changes while a webhook injects a container that crashes",
         outcomes.unready(3, unready=1),
         events.inject(CRASHING, when=triggers.receives_traffic(3)),
-        rollouts.version("3.7.3", when=triggers.at_once),
-        change={"version": "3.6.16"},
+        rollouts.version("3.7.5", when=triggers.at_once),
+        change={"version": "3.6.18"},
     ),
     _scenario(
         "a volume is lost while a webhook injects a container that crashes",

@@ -57,8 +57,8 @@ SCALE_UP = _operation("scaling up", _size(5, when=_READY))
 SCALE_DOWN = _operation("scaling down", _size(3, when=triggers.receives_traffic(5)), first={"replicas": 5})
 REPLACEMENT = _operation("replacing a member", events.claims_lost(0, when=_READY))
 ROLLING_RESTART = _operation("a rolling restart", rollouts.snapshots(5000, when=_READY))
-UPGRADE = _operation("a minor upgrade", rollouts.version("3.7.3", when=_READY))
-DOWNGRADE = _operation("a downgrade", rollouts.version("3.6.16", when=_READY), first={"version": "3.7.3"})
+UPGRADE = _operation("a minor upgrade", rollouts.version("3.7.5", when=_READY))
+DOWNGRADE = _operation("a downgrade", rollouts.version("3.6.18", when=_READY), first={"version": "3.7.5"})
 WAKE_UP = _operation("waking from hibernation", _size(0, when=_READY), _size(3, when=triggers.settled))
 OTHER_VOLUMES = _operation(
     "replacing volumes",
@@ -172,8 +172,8 @@ ALL: dict[str, tuple[Scenario, tuple[Event, ...]]] = {
                 sizes=(5, 1, 0),
             ),
         ),
-        (UPGRADE, _during_version_change(reverted_to="3.6.16", sizes=(1, 0))),
-        (DOWNGRADE, _during_version_change(reverted_to="3.7.3", sizes=(5, 0))),
+        (UPGRADE, _during_version_change(reverted_to="3.6.18", sizes=(1, 0))),
+        (DOWNGRADE, _during_version_change(reverted_to="3.7.5", sizes=(5, 0))),
         (
             WAKE_UP,
             _during_change(

@@ -156,7 +156,7 @@ _FULL = grows_to(FULL_OF_HISTORY)
 
 _DEFRAGMENTATION = (
     _scenario("members are defragmented", defragmented(), _GROWN),
-    _scenario("3.5 is defragmented", defragmented(), _GROWN, change={"version": "3.5.35"}),
+    _scenario("3.5 is defragmented", defragmented(), _GROWN, change={"version": "3.5.37"}),
     # With answers from before the databases grew, the request would find nothing to do. A restart outdates those.
     _scenario(
         "a defragmentation on request",

@@ -56,7 +56,7 @@ SCALED = (
 
 def _with_images(suffix: str, count: int) -> Scenario:
     def have(world: World) -> None:
-        world.nodes.add_image("example.com/etcd:v3.6.16", *sorted(world.nodes.power)[:count])
+        world.nodes.add_image("example.com/etcd:v3.6.18", *sorted(world.nodes.power)[:count])
 
     return replace(_scaled(3, 5, suffix=suffix), before=have)
 

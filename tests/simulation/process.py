@@ -71,7 +71,7 @@ class Process:
 
     @property
     def minor(self) -> int:
-        """The minor version that runs: 6 for 3.6.16."""
+        """The minor version that runs: 6 for 3.6.18."""
         return parse_version(self.version).minor
 
     @property

@@ -121,7 +121,7 @@ def _found(store: BackupStore, path: str) -> Json:
         "createdAt": _TIME,
         "snapshot": {"sizeBytes": _SIZE, "revision": 1 + len(_download(store, path, FIND))},
         "data": {"file": "snapshot-1.db.zst"},
-        "etcd": {"version": "3.6.16", "clusterID": store.latest_of if latest else ""},
+        "etcd": {"version": "3.6.18", "clusterID": store.latest_of if latest else ""},
     }
     return {"path": path if latest else PATH, "state": "Verified", "manifest": manifest}
 

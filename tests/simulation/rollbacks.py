@@ -177,5 +177,5 @@ AT_EVERY_MOMENT = (
     _during("scaling up", membership.resized(5, when=at_once)),
     _during("scaling down", membership.resized(3, when=at_once), size=5),
     _during("a rolling restart", rollouts.snapshots(5000, when=at_once)),
-    _during("a minor upgrade", rollouts.version("3.7.3", when=at_once)),
+    _during("a minor upgrade", rollouts.version("3.7.5", when=at_once)),
 )

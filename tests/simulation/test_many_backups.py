@@ -138,7 +138,7 @@ def _populated() -> Kubernetes:
     for number in range(CLUSTERS):
         body = cluster_json(backup=backup_settings(restoreTest="Always"))
         body["metadata"] |= {"name": f"orders-{number}"}
-        body["status"] = {"clusterID": "1", "membership": {"voters": ["orders-bbbbb"], "targetVersion": "3.6.16"}}
+        body["status"] = {"clusterID": "1", "membership": {"voters": ["orders-bbbbb"], "targetVersion": "3.6.18"}}
         uid = world.server.create(Kind.CLUSTER, IDENTITY.namespace, body)["metadata"]["uid"]
         identity = Identity(f"orders-{number}", IDENTITY.namespace, uid)
         before = scheduled_backup(identity, SLOT_TIME - timedelta(hours=1), restore_test=True)

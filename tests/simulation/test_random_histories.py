@@ -44,7 +44,7 @@ LONGEST = 300
 
 _NOW = triggers.at_once
 _NUMBERS, _NODES = st.integers(0, 4), st.sampled_from(sorted(ZONES))
-_VERSIONS = st.sampled_from(("3.5.35", "3.6.15", "3.6.16", "3.7.3"))
+_VERSIONS = st.sampled_from(("3.5.37", "3.6.15", "3.6.18", "3.7.5"))
 _SIZES, _CLASSES = st.sampled_from(("8Gi", "16Gi")), st.sampled_from((STANDARD, GROWING, FAST))
 
 ACCIDENTS: dict[str, Callable[[int], Event]] = {

@@ -113,7 +113,7 @@ class SimulatedStage:
         )
         initial_cluster = ",".join(f"{other}={self.peer_url(other)}" for other in named)
         environment = {"ETCD_INITIAL_CLUSTER": initial_cluster}
-        launched = self.etcd.launch(Launch("shop", who, who, who, who, "3.6.16", arguments, environment, {}))
+        launched = self.etcd.launch(Launch("shop", who, who, who, who, "3.6.18", arguments, environment, {}))
         return launched if isinstance(launched, Exit) else None
 
 

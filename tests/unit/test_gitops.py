@@ -94,9 +94,9 @@ TABLE: dict[str, tuple[Observation, str, str]] = {
         "Progressing",
         "0/3 nodes are available",
     ),
-    "the version is rejected": (with_spec(_running("3.5.35"), version="3.7.3"), "Degraded", "still on etcd 3.5.35"),
+    "the version is rejected": (with_spec(_running("3.5.37"), version="3.7.5"), "Degraded", "still on etcd 3.5.37"),
     "an upgrade waits for a member that restarts": (
-        with_spec(_without_process(_running("3.5.35"), ONE), version="3.6.16"),
+        with_spec(_without_process(_running("3.5.37"), ONE), version="3.6.18"),
         "Progressing",
         "all members must be ready",
     ),

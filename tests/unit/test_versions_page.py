@@ -49,7 +49,9 @@ def test_the_page_names_the_releases_that_the_operator_accepts_and_that_tests_ru
     assert {minor: tested for minor, _, tested in rows} == ETCD
     for minor, accepted, _ in rows:
         candidates = (parse_version(f"{minor}.{patch}") for patch in range(100))
-        assert releases(accepted) == [release for release in candidates if known_issue(release) is None]
+        assert releases(accepted.replace("and newer", f"to {minor}.99")) == [
+            release for release in candidates if known_issue(release) is None
+        ]
 
 
 @pytest.mark.parametrize("page", ["README.md", "docs/install.md"])
@@ -70,7 +72,7 @@ def test_each_cell_says_what_the_operator_does(running: Version, target: Version
         assert words == "patch"
         return
     observed = with_spec(
-        with_record(an_observation(Stage.STABLE), target_version=str(running), oldest_log_version="3.5.35"),
+        with_record(an_observation(Stage.STABLE), target_version=str(running), oldest_log_version="3.5.37"),
         version=str(target),
     )
     for member in MEMBERS[:3]:

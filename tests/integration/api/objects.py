@@ -34,7 +34,7 @@ def cluster(change: Json | None = None, *, name: str | None = None) -> Json:
         "apiVersion": API_VERSION,
         "kind": "EtcdCluster",
         "metadata": {"name": name or f"orders-{uuid4().hex[:8]}"},
-        "spec": merged({"replicas": 3, "version": "3.6.16"}, change or {}),
+        "spec": merged({"replicas": 3, "version": "3.6.18"}, change or {}),
     }
 
 

@@ -9,7 +9,7 @@ import yaml
 
 from etcd_operator.api.cluster import ClusterSpec
 from etcd_operator.api.user import Access, AuthSettings, Method, UserSpec
-from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS
+from etcd_operator.etcd.versions import ACCEPTS_AUTH
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.policies import network_policies
 from tests.integration.api.objects import API_VERSION, cluster, merged
@@ -86,8 +86,8 @@ def test_wrong_access_is_rejected_with_what_to_write(clusters, spec, message):
         clusters.create(cluster(spec))
 
 
-@pytest.mark.parametrize("first", ENFORCES_PERMISSIONS.values(), ids=str)
-def test_authentication_needs_a_release_that_enforces_permissions(clusters, first):
+@pytest.mark.parametrize("first", ACCEPTS_AUTH.values(), ids=str)
+def test_authentication_is_rejected_with_old_releases_whose_permissions_can_be_bypassed(clusters, first):
     created = clusters.create(cluster({"version": str(first), "auth": {"enabled": True}}))
     assert ClusterSpec.parse(created["spec"]).auth == AuthSettings(enabled=True)
     earlier = {"version": f"3.{first.minor}.{first.patch - 1}", "auth": {"enabled": True}}

@@ -71,7 +71,7 @@ EVEN = (
     "spec.replicas: use 1, 3, 5 or 7, or 0 to stop all members and keep their volumes: an even "
     "number adds no fault tolerance"
 )
-VERSION = "use etcd's version in full and without v, such as 3.6.16"
+VERSION = "use etcd's version in full and without v, such as 3.6.18"
 MINOR = "this operator runs etcd 3.5, 3.6 and 3.7: use a version of one of them"
 REPOSITORY = "use the repository without tag and digest, such as gcr.io/etcd-development/etcd"
 NO_REPOSITORY = "this is not the name of an image repository: use the form registry/path in lower case, without scheme"
@@ -93,11 +93,11 @@ REFUSED = [
     *(({"replicas": number}, EVEN) for number in (-1, 2, 4, 6, 8, 9)),
     ({"replicas": None}, "spec.replicas: Required value"),
     ({"version": None}, "spec.version: Required value"),
-    *(({"version": text}, VERSION) for text in ("v3.6.16", "3.6", "3.6.16-rc.0", "3.06.1", "latest", "", "3.6.16 ")),
+    *(({"version": text}, VERSION) for text in ("v3.6.18", "3.6", "3.6.18-rc.0", "3.06.1", "latest", "", "3.6.18 ")),
     *(({"version": text}, MINOR) for text in ("3.4.37", "3.8.0", "4.0.0", "2.3.8", "3.60.1")),
-    *(({"version": text}, "use a newer version, such as 3.5.35") for text in ("3.5.0", "3.5.9", "3.5.10")),
+    *(({"version": text}, "use a newer version, such as 3.5.37") for text in ("3.5.0", "3.5.9", "3.5.10")),
     *(({"image": {"repository": text}}, REPOSITORY) for text in (
-        "quay.io/coreos/etcd:v3.6.16", "etcd:v3.6.16", "localhost:5000/etcd:latest",
+        "quay.io/coreos/etcd:v3.6.18", "etcd:v3.6.18", "localhost:5000/etcd:latest",
         "quay.io/coreos/etcd@sha256:4ad90a11b55313b182afc186b9876c8e891531b8db4c9bf1541953021618d0e2",
     )),
     *(({"image": {"repository": text}}, NO_REPOSITORY) for text in (
@@ -109,9 +109,9 @@ REFUSED = [
     ({"storage": {"size": "2Gi"}, "etcd": {"quota": "2Gi"}}, "the volume must be larger than etcd's quota"),
     ({"storage": {"size": "8Gi"}, "etcd": {"quota": "8Gi"}}, "use at least twice the quota, a smaller quota, or"),
     ({"storage": {"size": "31Mi"}}, "the smallest database: use 1Gi or more"),
-    ({"image": {"tag": "v3.7.3-fips"}}, "this tag names another etcd than spec.version: change both together"),
+    ({"image": {"tag": "v3.7.5-fips"}}, "this tag names another etcd than spec.version: change both together"),
     ({"image": {"tag": "3.6.1"}}, "this tag names another etcd than spec.version: change both together"),
-    ({"image": {"tag": "v1@sha256:0"}}, "use only the tag, such as v3.6.16-hardened"),
+    ({"image": {"tag": "v1@sha256:0"}}, "use only the tag, such as v3.6.18-hardened"),
     ({"image": {"digest": "a" * 64}}, 'use "sha256:" and 64 hexadecimal digits'),
     ({"pod": {"securityContext": {"runAsUser": 0}}}, "user 0 is root: use another runAsUser"),
     ({"storage": {"size": "256Mi"}}, "a member crashes when its volume is full: use 1Gi or more"),
@@ -153,7 +153,7 @@ REFUSED = [
     ),
     ({"etcd": {"heartbeatIntervalMs": 201}}, "the election timeout (default 1000) is less"),
     ({"etcd": {"electionTimeoutMs": 499}}, "is less than five heartbeat intervals (default 100)"),
-    ({"etcd": {"heartbeatIntervalMs": 300}, "version": "3.5.35"}, "etcd doesn't start if the election timeout"),
+    ({"etcd": {"heartbeatIntervalMs": 300}, "version": "3.5.37"}, "etcd doesn't start if the election timeout"),
     ({"etcd": {"electionTimeoutMs": 50001}}, "should be less than or equal to 50000"),
     ({"etcd": {"snapshotCount": 0}}, "should be greater than or equal to 100"),
     *((extra(flag), FLAG_NAME) for flag in (
@@ -279,10 +279,10 @@ def test_flags_that_the_operator_sets_are_rejected_for_all_versions(
 @pytest.mark.parametrize(
     ("before", "after", "flag", "instead"),
     [
-        ("3.6.16", "3.7.3", "experimental-memory-mlock", {"memory-mlock": "1"}),
-        ("3.6.16", "3.5.35", "memory-mlock", {"experimental-memory-mlock": "1"}),
-        ("3.6.16", "3.7.3", "experimental-stop-grpc-service-on-defrag", {}),
-        ("3.6.16", "3.5.35", "log-format", {}),
+        ("3.6.18", "3.7.5", "experimental-memory-mlock", {"memory-mlock": "1"}),
+        ("3.6.18", "3.5.37", "memory-mlock", {"experimental-memory-mlock": "1"}),
+        ("3.6.18", "3.7.5", "experimental-stop-grpc-service-on-defrag", {}),
+        ("3.6.18", "3.5.37", "log-format", {}),
     ],
 )
 def test_a_new_version_is_rejected_if_it_lacks_one_of_the_flags(
@@ -297,7 +297,7 @@ def test_a_new_version_is_rejected_if_it_lacks_one_of_the_flags(
 def test_all_mistakes_are_reported_together(clusters: Clusters) -> None:
     wrong = {
         "replicas": 2,
-        "version": "v3.6.16",
+        "version": "v3.6.18",
         "etcd": {"electionTimeoutMs": 300, **extra("data-dir", "pre-vote")["etcd"]},
     }
     with pytest.raises(RefusedError) as refusal:

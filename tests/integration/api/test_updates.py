@@ -23,8 +23,8 @@ REJECTED_CHANGES: list[tuple[dict[str, Any], str]] = [
 
 CHANGES_THAT_RESTART_MEMBERS: list[dict[str, Any]] = [
     {"version": "3.6.15"},
-    {"version": "3.7.3"},
-    {"version": "3.5.35"},
+    {"version": "3.7.5"},
+    {"version": "3.5.37"},
     {"image": {"repository": "quay.io/coreos/etcd"}},
     {"image": {"pullSecrets": [{"name": "a"}]}},
     {"resources": {"requests": {"cpu": "1"}}},
@@ -158,7 +158,7 @@ def test_a_cluster_can_only_be_scaled_to_odd_sizes_before_bootstrap(clusters: Cl
 def test_an_invalid_value_is_also_rejected_in_an_update(clusters: Clusters) -> None:
     name = clusters.name_of(clusters.create(cluster()))
     with pytest.raises(RefusedError, match="use etcd's version in full and without v"):
-        clusters.patch(name, {"spec": {"version": "v3.6.16"}})
+        clusters.patch(name, {"spec": {"version": "v3.6.18"}})
 
 
 @pytest.mark.parametrize(
@@ -219,12 +219,12 @@ OLD_DIGEST, NEW_DIGEST = f"sha256:{'a' * 64}", f"sha256:{'b' * 64}"
     [
         ({"digest": OLD_DIGEST}, {"digest": NEW_DIGEST}),
         ({"digest": OLD_DIGEST}, {"digest": None}),
-        ({"tag": "3.6.16-r1", "digest": OLD_DIGEST}, {"tag": "3.7.3-r1", "digest": NEW_DIGEST}),
+        ({"tag": "3.6.18-r1", "digest": OLD_DIGEST}, {"tag": "3.7.5-r1", "digest": NEW_DIGEST}),
         ({"tag": "build-1.13.2.7"}, {"tag": "build-1.13.2.8"}),
     ],
 )
 def test_a_tag_or_digest_must_change_together_with_the_version(clusters, before, after):
     name = clusters.name_of(clusters.create(cluster({"image": before})))
     with pytest.raises(RefusedError, match="still names the image of the previous version"):
-        clusters.patch(name, {"spec": {"version": "3.7.3"}})
-    assert clusters.patch(name, {"spec": {"version": "3.7.3", "image": after}})["spec"]["version"] == "3.7.3"
+        clusters.patch(name, {"spec": {"version": "3.7.5"}})
+    assert clusters.patch(name, {"spec": {"version": "3.7.5", "image": after}})["spec"]["version"] == "3.7.5"

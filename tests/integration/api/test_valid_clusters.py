@@ -76,7 +76,7 @@ EVERY_POD_SETTING: dict[str, Any] = {
 
 ACCEPTED = [
     *({"replicas": number} for number in (0, 1, 3, 5, 7)),
-    *({"version": version} for version in ("3.5.11", "3.5.35", "3.6.0", "3.6.16", "3.7.3", "3.7.10")),
+    *({"version": version} for version in ("3.5.11", "3.5.37", "3.6.0", "3.6.18", "3.7.5", "3.7.10")),
     *({"image": {"repository": text}} for text in (
         "etcd", "coreos/etcd", "localhost:5000/etcd", "quay.io/coreos/etcd", "10.0.0.1:5000/a/b_c/d-e.f",
     )),
@@ -84,15 +84,15 @@ ACCEPTED = [
     {"storage": {"size": 8589934592, "storageClassName": "fast", "whenDeleted": "Delete"}},
     {"storage": {"size": "2816Mi"}, "etcd": {"quota": "2Gi"}},
     {"storage": {"size": "1Gi"}},
-    {"image": {"tag": "v3.6.16-fips", "digest": f"sha256:{'0' * 64}"}},
+    {"image": {"tag": "v3.6.18-fips", "digest": f"sha256:{'0' * 64}"}},
     {"pod": {"securityContext": {"runAsUser": 1000700000, "seLinuxOptions": {"level": "s0:c26,c5"}}}},
     *({"storage": {"resize": way}} for way in Resize),
     {"etcd": {"quota": "auto"}},
     {"etcd": {"autoCompaction": {"mode": "Revision"}}},
     *({"etcd": {"heartbeatIntervalMs": number}} for number in (10, 200)),
     *({"etcd": {"electionTimeoutMs": number}} for number in (500, 50000)),
-    {"etcd": {"extraArgs": {"experimental-warning-apply-duration": "1s"}}, "version": "3.5.35"},
-    {"etcd": {"extraArgs": {"warning-apply-duration": "1s"}}, "version": "3.7.3"},
+    {"etcd": {"extraArgs": {"experimental-warning-apply-duration": "1s"}}, "version": "3.5.37"},
+    {"etcd": {"extraArgs": {"warning-apply-duration": "1s"}}, "version": "3.7.5"},
     *({"storage": {"whenScaled": policy}} for policy in WhenScaled),
     {"resources": {"requests": {"cpu": 2, "memory": "4Gi"}, "limits": {"cpu": "2", "memory": 4294967296}}},
     {"resources": {"requests": {"cpu": 0, "memory": "0"}}},
@@ -145,7 +145,7 @@ def test_a_minimal_cluster_gets_all_defaults(clusters: Clusters) -> None:
     spec = clusters.create(cluster())["spec"]
     assert spec == {
         "replicas": 3,
-        "version": "3.6.16",
+        "version": "3.6.18",
         "image": {"repository": "gcr.io/etcd-development/etcd", "pullPolicy": "IfNotPresent"},
         "storage": {"size": "8Gi", "resize": "Expand", "whenDeleted": "Retain", "whenScaled": "Delete"},
         "resources": {"requests": {"cpu": "250m", "memory": "512Mi"}},
@@ -168,7 +168,7 @@ def test_missing_fields_of_a_given_object_get_their_defaults(clusters: Clusters)
 
 def test_cluster_spec_parses_the_defaults(clusters: Clusters) -> None:
     spec = ClusterSpec.parse(clusters.create(cluster())["spec"])
-    assert (spec.replicas, spec.version, spec.paused) == (3, "3.6.16", False)
+    assert (spec.replicas, spec.version, spec.paused) == (3, "3.6.18", False)
     assert spec.image == Image("gcr.io/etcd-development/etcd", "IfNotPresent", ())
     assert spec.storage == Storage("8Gi", None, Resize.EXPAND, WhenDeleted.RETAIN, WhenScaled.DELETE)
     assert spec.etcd == EtcdSettings("auto", "Periodic", None, None, None, None, {})
@@ -220,7 +220,7 @@ STATUS: dict[str, Any] = {
     "replicas": 3,
     "readyReplicas": 3,
     "selector": "etcd-operator.dev/cluster=orders",
-    "version": "3.6.16",
+    "version": "3.6.18",
     "clusterID": "3a57933972cb5131",
     "leader": "orders-x7k2p",
     "endpoints": "https://orders.default.svc:2379",
@@ -255,7 +255,7 @@ STATUS: dict[str, Any] = {
             "id": "8e9e05c52164694d",
             "role": "Voter",
             "phase": "Healthy",
-            "version": "3.6.16",
+            "version": "3.6.18",
             "node": "node-1",
             "leader": True,
             "message": "",
@@ -295,7 +295,7 @@ def test_kubectl_get_shows_the_most_important_columns(clusters: Clusters, apiser
     assert [column["name"] for column in table["columnDefinitions"]] == [
         "Name", "Ready", "Version", "Leader", "Phase", "Plan", "Tested Backup", "Age",
     ]  # fmt: skip
-    assert table["rows"][0]["cells"][:6] == [name, "3/3", "3.6.16", "orders-x7k2p", "Running", "Stable"]
+    assert table["rows"][0]["cells"][:6] == [name, "3/3", "3.6.18", "orders-x7k2p", "Running", "Stable"]
 
 
 def test_the_scale_subresource_counts_members(clusters: Clusters) -> None:

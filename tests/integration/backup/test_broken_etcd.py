@@ -48,7 +48,7 @@ def broken(
 ) -> Iterator[Access]:
     """Run a server that answers like a healthy member and sends the messages of `send` as its snapshot."""
     header = rpc_pb2.ResponseHeader(cluster_id=1, member_id=2, revision=revision)
-    health = rpc_pb2.StatusResponse(header=header, version="3.6.16", leader=leader, **status)
+    health = rpc_pb2.StatusResponse(header=header, version="3.6.18", leader=leader, **status)
 
     def snapshot(_request: bytes, _context: object) -> Iterator[bytes]:
         for blob in send():

@@ -68,11 +68,11 @@ def test_kubectl_explains_why_a_cluster_is_rejected(empty: Programs) -> None:
     empty.kubectl("wait", "--for=condition=Established", "/".join(DEFINITION))
     head = "apiVersion: etcd-operator.dev/v1alpha1\nkind: EtcdCluster\nmetadata: {name: orders}\n"
     with pytest.raises(FailedError, match="keep their volumes: an even number adds no fault tolerance"):
-        empty.kubectl("apply", "-f", "-", stdin=f"{head}spec: {{replicas: 2, version: 3.6.16}}\n")
+        empty.kubectl("apply", "-f", "-", stdin=f"{head}spec: {{replicas: 2, version: 3.6.18}}\n")
     with pytest.raises(FailedError, match=r'unknown field "spec\.sise"'):
-        empty.kubectl("apply", "-f", "-", stdin=f"{head}spec: {{replicas: 3, version: 3.6.16, sise: 8Gi}}\n")
-    with pytest.raises(FailedError, match=r"spec\.version: Invalid value: .* 3\.6\.16"):
-        empty.kubectl("apply", "-f", "-", stdin=f"{head}spec: {{replicas: 3, version: v3.6.16}}\n")
-    empty.kubectl("apply", "-f", "-", stdin=f"{head}spec: {{replicas: 3, version: 3.6.16}}\n")
+        empty.kubectl("apply", "-f", "-", stdin=f"{head}spec: {{replicas: 3, version: 3.6.18, sise: 8Gi}}\n")
+    with pytest.raises(FailedError, match=r"spec\.version: Invalid value: .* 3\.6\.18"):
+        empty.kubectl("apply", "-f", "-", stdin=f"{head}spec: {{replicas: 3, version: v3.6.18}}\n")
+    empty.kubectl("apply", "-f", "-", stdin=f"{head}spec: {{replicas: 3, version: 3.6.18}}\n")
     with pytest.raises(FailedError, match="use 1, 3, 5 or 7"):
         empty.kubectl("scale", "etcd", "orders", "--replicas=4")

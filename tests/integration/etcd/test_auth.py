@@ -3,14 +3,18 @@
 import asyncio
 from datetime import UTC, datetime
 
+import grpc
 import pytest
 
+from e2e.cluster.versions import PREVIOUS_ETCD
 from etcd_operator import pki
-from etcd_operator.etcd import auth
+from etcd_operator.etcd import auth, rpc_pb2
 from etcd_operator.etcd.errors import Refusal, RefusedError
-from tests.integration.etcd_servers import failed, healthy, refused, until
+from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, parse_version
+from tests.integration.etcd_servers import VERSIONS, ensure_images, failed, healthy, refused, until
 from tests.simulation import reconfiguration
 from tests.simulation.auth_store import Store
+from tests.versions import each_etcd
 
 WITHIN = 10.0
 ROLE, ODD = "etcd-operator.dev/cart", '/é "$(x)\n/'
@@ -132,3 +136,19 @@ async def test_a_member_asks_for_a_user_only_after_a_quorum_has_answered(client,
         assert getattr(error, "reason", None) is not Refusal.NOT_AUTHENTICATED
 
     await until(has_no_quorum)
+
+
+@pytest.mark.parametrize("release", each_etcd([*VERSIONS, *map(parse_version, PREVIOUS_ETCD.values())]))
+async def test_an_empty_range_end_leaves_the_prefix_only_in_releases_that_get_a_warning(client, cas, lab, release):
+    ensure_images([str(release)])
+    (server,) = lab.cluster(release, 1, cas=cas)
+    await healthy(client, server)
+    root, cart = as_user(server, "root"), as_user(server, "cart")
+    await client.put(root, b"/b/key", b"not mine", within=WITHIN)
+    await change(client, root, *CART, *ENABLE)
+    credentials = grpc.ssl_channel_credentials(cart.tls.ca, cart.tls.key, cart.tls.certificate)
+    async with grpc.aio.secure_channel(cart.address, credentials, [("grpc.enable_http_proxy", 0)]) as channel:
+        # Generated code omits an empty field 2.
+        request = rpc_pb2.RangeRequest(key=b"/a/key").SerializeToString() + b"\x12\x00"
+        answer = await channel.unary_unary("/etcdserverpb.KV/Range")(request, timeout=WITHIN)
+    assert (b"not mine" in answer) is (release < ENFORCES_PERMISSIONS[release.minor])

@@ -22,7 +22,7 @@ def a_cluster(name: str = "orders") -> Json:
         "apiVersion": "etcd-operator.dev/v1alpha1",
         "kind": "EtcdCluster",
         "metadata": {"name": name},
-        "spec": {"replicas": 3, "version": "3.6.16"},
+        "spec": {"replicas": 3, "version": "3.6.18"},
     }
 
 

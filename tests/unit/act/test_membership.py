@@ -32,8 +32,8 @@ STEPS: dict[str, tuple[EtcdStep, tuple[str, str | int]]] = {
     "a learner is promoted": (Promote(MEMBERS[3], 7, "it has caught up"), ("promote", 7)),
     "a member is removed": (Remove(C, 8, "it left"), ("remove", 8)),
     "leadership moves": (MoveLeader(B, 9, "its node is cordoned"), ("move leader", 9)),
-    "a downgrade is enabled": (Downgrade(A, "3.6", "3.6.16 is requested"), ("downgrade", "3.6")),
-    "a downgrade is cancelled": (Downgrade(A, None, "3.7.3 is requested"), ("downgrade", "")),
+    "a downgrade is enabled": (Downgrade(A, "3.6", "3.6.18 is requested"), ("downgrade", "3.6")),
+    "a downgrade is cancelled": (Downgrade(A, None, "3.7.5 is requested"), ("downgrade", "")),
 }
 LEADER_STEPS = {what: STEPS[what] for what in STEPS if what not in ("a learner is added", "a member is removed")}
 each_leader_step = pytest.mark.parametrize(("step", "call"), LEADER_STEPS.values(), ids=LEADER_STEPS)

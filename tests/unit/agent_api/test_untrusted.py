@@ -53,7 +53,7 @@ def test_no_text_of_a_pod_controls_a_terminal():
     assert read(Failure.parse, {"error": {"message": "\x1b[2J"}}).message == "\\u001b[2J"
 
 
-def found(created="2026-12-17T12:00:00Z", revision=7, version="3.6.16"):
+def found(created="2026-12-17T12:00:00Z", revision=7, version="3.6.18"):
     manifest = {"createdAt": created, "snapshot": {"sizeBytes": 1, "revision": revision}, "etcd": {"version": version}}
     return read(FoundBackup.parse, {"path": "a/b/c", "state": "Untested", "manifest": manifest})
 

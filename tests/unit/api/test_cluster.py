@@ -27,7 +27,7 @@ def test_every_field_of_the_spec_is_read() -> None:
     spread: Json = {"maxSkew": 1}
     spec = a_spec(
         replicas=5,
-        version="3.7.3",
+        version="3.7.5",
         image={"pullPolicy": "Always", "pullSecrets": [{"name": "registry"}]},
         storage={"size": "20Gi", "storageClassName": "fast", "whenDeleted": "Delete"},
         pod={
@@ -44,7 +44,7 @@ def test_every_field_of_the_spec_is_read() -> None:
         allowUnsafeVersion=True,
         paused=True,
     )
-    assert (spec.replicas, spec.version, spec.paused, spec.allow_unsafe_version) == (5, "3.7.3", True, True)
+    assert (spec.replicas, spec.version, spec.paused, spec.allow_unsafe_version) == (5, "3.7.5", True, True)
     assert (spec.image.pull_policy, spec.image.pull_secrets) == ("Always", ("registry",))
     assert (spec.storage.size, spec.storage.storage_class_name, spec.storage.when_deleted) == (
         "20Gi",

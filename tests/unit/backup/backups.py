@@ -24,7 +24,7 @@ def manifest(
         "seconds": 1.5,
         "snapshot": Snapshot(size=20512, sha256="5a", revision=revision),
         "data": DataObject(file="snapshot-0a.db.zst", size=2000, sha256="da"),
-        "source": Source("https://10.0.0.7:2379", "c1", "8e", "3.6.16"),
+        "source": Source("https://10.0.0.7:2379", "c1", "8e", "3.6.18"),
     }
     return Manifest(**{**fields, **changes})
 

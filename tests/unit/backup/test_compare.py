@@ -16,7 +16,7 @@ def saved(monkeypatch):
     """Return a function that saves members with these hashes, and returns the source and its comparison."""
 
     def run(*hashes, revisions=None):
-        members = [Member(name, "c1", name, "3.6.16", 7, is_leader=False) for name in "abcde"[: len(hashes)]]
+        members = [Member(name, "c1", name, "3.6.18", 7, is_leader=False) for name in "abcde"[: len(hashes)]]
 
         def hash_of(_access, member, _revision, **_):
             answer = hashes[members.index(member)]

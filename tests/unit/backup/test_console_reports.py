@@ -36,7 +36,7 @@ def test_a_manifest_with_the_longest_possible_names_fits(tmp_path: Path, capsys:
         uid=UID,
         snapshot=Snapshot(size=8 * 2**30, sha256="a" * 64, revision=2**53),
         data=DataObject(file="snapshot-0a1b2c3d.db.zst.age", size=8 * 2**30, sha256="b" * 64, version_id="v" * 32),
-        source=Source(f"https://{'c' * 52}-bbbbb.{'s' * 63}.svc:2379", "c" * 16, "d" * 16, "3.6.16"),
+        source=Source(f"https://{'c' * 52}-bbbbb.{'s' * 63}.svc:2379", "c" * 16, "d" * 16, "3.6.18"),
         recipients=("age1" + "q" * 58,) * 16,
         comparison=Comparison(("a" * 16,) * 3, ("b" * 16,) * 3),
         context={"spec": {"replicas": 3}},

@@ -19,7 +19,7 @@ def taken(hour, cluster_id, test="passed", *, replaces="", **changes):
     return backup(
         f"20261217-{hour:02}0000",
         test,
-        source=Source("", cluster_id, "8e", "3.6.16"),
+        source=Source("", cluster_id, "8e", "3.6.18"),
         revision=int(cluster_id, 16) * 1000 + hour,
         replaces_cluster_ids=tuple(replaces),
         **changes,

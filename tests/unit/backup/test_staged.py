@@ -32,7 +32,7 @@ def test_a_backup_fails_its_test_only_if_etcd_repeatedly_fails_to_read_it(
         return 7
 
     write_certificate(tmp_path)
-    monkeypatch.setattr(staged, "await_etcd", lambda *_: SimpleNamespace(version="3.6.16"))
+    monkeypatch.setattr(staged, "await_etcd", lambda *_: SimpleNamespace(version="3.6.18"))
     monkeypatch.setattr(staged, "read_all", read_all)
     test = staged.check(manifest(), tmp_path, timeout=60)
     assert (test.passed, test.keys) == (passed, 7 if passed else 0)

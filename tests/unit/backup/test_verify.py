@@ -25,17 +25,17 @@ def program(folder, name, version, otherwise):
 @pytest.mark.parametrize(
     ("version", "restore", "words"),
     [
-        ("3.6.16", "echo panic: anything; exit 2", "even a new database can't be restored here"),
-        ("3.7.3", "echo panic: anything; exit 2", "test it with --etcd and --etcdutl of version 3.6.16"),
-        ("3.5.35", "exit 0", "is version 3.5.35, but the backup comes from 3.6.16"),
-        ("3.6.16", "exit 0", "has restored nothing"),
-        ("3.6.16", "kill -9 $$", "was killed"),
-        ("3.6.16", "echo disk quota exceeded; exit 1", "lacked memory, space"),
+        ("3.6.18", "echo panic: anything; exit 2", "even a new database can't be restored here"),
+        ("3.7.5", "echo panic: anything; exit 2", "test it with --etcd and --etcdutl of version 3.6.18"),
+        ("3.5.37", "exit 0", "is version 3.5.37, but the backup comes from 3.6.18"),
+        ("3.6.18", "exit 0", "has restored nothing"),
+        ("3.6.18", "kill -9 $$", "was killed"),
+        ("3.6.18", "echo disk quota exceeded; exit 1", "lacked memory, space"),
         ("none", "exit 0", "isn't etcdutl"),
     ],
 )
 def test_a_wrong_program_or_machine_gives_no_result(version, restore, words, tmp_path):
-    etcd, etcdutl = program(tmp_path, "etcd", "3.6.16", "exit 1"), program(tmp_path, "etcdutl", version, restore)
+    etcd, etcdutl = program(tmp_path, "etcd", "3.6.18", "exit 1"), program(tmp_path, "etcdutl", version, restore)
     with pytest.raises(LocalError, match=words):
         verify(*saved(SNAPSHOT), (), Programs(etcd, etcdutl, math.inf), folder=tmp_path, progress=lambda *_: None)
 

@@ -95,7 +95,7 @@ class Members:
         """Return a status with the member's revision."""
         assert within > 0
         revision = 9 if at is ONE else 7
-        return Status(1, 1, 1, 1, 1, 1, revision, "3.6.16", 1, is_learner=False, errors=())
+        return Status(1, 1, 1, 1, 1, 1, revision, "3.6.18", 1, is_learner=False, errors=())
 
     async def hash_kv(self, at: Endpoint, revision: int, *, within: float) -> KeyspaceHash:
         """Return the hash at that revision."""
@@ -118,7 +118,7 @@ async def test_different_hashes_are_reported_with_the_names_of_the_members() -> 
     [
         {"voters": ["a"]},
         {"voters": ["a"], "joining": [], "pendingCleanup": []},
-        {"voters": ["a"], "targetVersion": "3.6.16"},
+        {"voters": ["a"], "targetVersion": "3.6.18"},
     ],
 )
 def test_a_record_with_only_voters_and_a_version_is_clean(record: dict[str, Any]) -> None:

@@ -193,14 +193,14 @@ def test_a_status_without_a_leader_contradicts_nothing() -> None:
 
 def test_a_wrong_version_of_a_member_is_a_contradiction() -> None:
     newer = reporting(STABLE, TWO, version="3.6.17")
-    assert contradictions_between(STABLE, newer) == {f"{TWO} has version 3.6.16 in the status, but runs 3.6.17"}
+    assert contradictions_between(STABLE, newer) == {f"{TWO} has version 3.6.18 in the status, but runs 3.6.17"}
 
 
 def test_a_wrong_version_of_the_cluster_is_a_contradiction() -> None:
     newer = STABLE
     for name in (ONE, TWO, THREE):
         newer = reporting(newer, name, version="3.6.17")
-    assert "the cluster has version 3.6.16 in the status, but all members run 3.6.17" in contradictions_between(
+    assert "the cluster has version 3.6.18 in the status, but all members run 3.6.17" in contradictions_between(
         STABLE, newer
     )
 

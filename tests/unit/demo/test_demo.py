@@ -14,8 +14,8 @@ from e2e.demo.__main__ import app, main
 from e2e.demo.cluster import ORDERS, is_healthy, needs_user
 from e2e.demo.view import PlainView, tables
 
-CLIENT, IMAGE = "orders-client", "example.com/etcd:v3.6.16"
-MEMBER = {"name": "orders-x7k2p", "phase": "Healthy", "role": "Voter", "node": "node-1", "version": "3.6.16"}
+CLIENT, IMAGE = "orders-client", "example.com/etcd:v3.6.18"
+MEMBER = {"name": "orders-x7k2p", "phase": "Healthy", "role": "Voter", "node": "node-1", "version": "3.6.18"}
 CONDITIONS = {"Available": "True", "HasQuorum": "True", "Progressing": "False", "Degraded": "False", "Blocked": "False"}
 
 
@@ -49,7 +49,7 @@ def drawn(seen: dict[str, Any], *, seconds: float) -> str:
 
 def test_the_demo_manifest_has_four_lines() -> None:
     assert len(ORDERS.read_text().splitlines()) == 4
-    assert yaml.safe_load(ORDERS.read_text())["spec"] == {"replicas": 3, "version": "3.6.16", "maintenance": {}}
+    assert yaml.safe_load(ORDERS.read_text())["spec"] == {"replicas": 3, "version": "3.6.18", "maintenance": {}}
 
 
 def test_a_log_has_one_line_for_each_change_of_the_plan():

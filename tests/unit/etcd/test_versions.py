@@ -12,6 +12,8 @@ from etcd_operator.etcd.versions import (
     PREFIX,
     REQUIRED_BEFORE_UPGRADE,
     Version,
+    defects_of,
+    defragmentation_defect,
     flags_for,
     flags_of,
     known_issue,
@@ -23,16 +25,16 @@ from etcd_operator.etcd.versions import (
 )
 
 
-@pytest.mark.parametrize("text", ["3.5.35", "3.6.0", "3.7.3", "3.6.100"])
+@pytest.mark.parametrize("text", ["3.5.37", "3.6.0", "3.7.5", "3.6.100"])
 def test_a_supported_version_is_printed_as_it_was_written(text: str) -> None:
     assert str(parse_version(text)) == text
 
 
 @pytest.mark.parametrize(
-    "text", ["", "3.6", "v3.6.16", "3.6.16-rc.1", "3.6.016", " 3.6.16", "3.6.16\n", "latest", "3.6.1\u0663"]
+    "text", ["", "3.6", "v3.6.18", "3.6.18-rc.1", "3.6.016", " 3.6.18", "3.6.18\n", "latest", "3.6.1\u0663"]
 )
 def test_an_invalid_version_is_rejected_with_an_example(text: str) -> None:
-    with pytest.raises(ValueError, match=r"use three numbers, for example 3\.6\.16"):
+    with pytest.raises(ValueError, match=r"use three numbers, for example 3\.6\.18"):
         parse_version(text)
 
 
@@ -43,12 +45,12 @@ def test_an_unsupported_minor_version_is_rejected_with_the_supported_ones(text: 
 
 
 def test_versions_are_ordered_by_number_not_by_text() -> None:
-    written = ["3.5.35", "3.6.4", "3.6.16", "3.7.0"]
+    written = ["3.5.37", "3.6.4", "3.6.18", "3.7.0"]
     assert sorted(map(parse_version, reversed(written))) == [parse_version(text) for text in written]
     assert parse_version("3.6.4") < Version(3, 6, 16)
 
 
-@pytest.mark.parametrize(("text", "release"), [("3.7.0-rc.1", "3.7.0"), ("3.6.16", "3.6.16"), ("3.8.1+gke", "3.8.1")])
+@pytest.mark.parametrize(("text", "release"), [("3.7.0-rc.1", "3.7.0"), ("3.6.18", "3.6.18"), ("3.8.1+gke", "3.8.1")])
 def test_the_version_that_a_member_reports_is_read_without_its_suffix(text: str, release: str) -> None:
     assert str(running_version(text)) == release
 
@@ -58,19 +60,19 @@ def test_an_error_says_that_a_member_reports_an_invalid_version() -> None:
         running_version("dev")
 
 
-@pytest.mark.parametrize("text", ["3.6.0", "3.7.3"])
+@pytest.mark.parametrize("text", ["3.6.0", "3.7.5"])
 def test_no_experimental_flag_is_used_after_3_5(text: str) -> None:
     flags = flags_of(parse_version(text))
     assert not any("experimental" in flag for flag in (flags.skip_peer_client_san, *flags.corruption_checks))
 
 
 def test_3_5_has_experimental_flags_only() -> None:
-    flags = flags_of(parse_version("3.5.35"))
+    flags = flags_of(parse_version("3.5.37"))
     assert all(flag.startswith("--experimental-") for flag in (flags.skip_peer_client_san, *flags.corruption_checks))
 
 
 V = parse_version
-RELEASES = ("3.5.28", "3.5.31", "3.5.32", "3.6.9", "3.6.10", "3.6.11", "3.7.0", "3.5.35", "3.6.16", "3.7.3")
+RELEASES = ("3.5.28", "3.5.31", "3.5.32", "3.6.9", "3.6.10", "3.6.11", "3.7.0", "3.5.37", "3.6.18", "3.7.5")
 
 
 @pytest.mark.parametrize("text", RELEASES)
@@ -84,27 +86,27 @@ def test_every_change_within_a_minor_version_is_possible(text: str) -> None:
 @pytest.mark.parametrize(
     ("running", "target", "problem"),
     [
-        (["3.5.31"], "3.6.16", "use 3.5.35 first"),
-        (["3.5.32"], "3.6.16", None),
-        (["3.6.10"], "3.7.3", "use 3.6.16 first"),
-        (["3.6.11"], "3.7.3", None),
-        (["3.5.35"], "3.7.3", "use 3.6.16 first, then 3.7.3"),
-        (["3.6.16"], "3.5.35", None),
-        (["3.6.16"], "3.5.31", "etcd 3.5.31 can't be upgraded to 3.6 again: use 3.5.35"),
-        (["3.7.3"], "3.6.11", None),
-        (["3.7.3"], "3.6.10", "etcd 3.6.10 can't be upgraded to 3.7 again: use 3.6.16"),
+        (["3.5.31"], "3.6.18", "use 3.5.37 first"),
+        (["3.5.32"], "3.6.18", None),
+        (["3.6.10"], "3.7.5", "use 3.6.18 first"),
+        (["3.6.11"], "3.7.5", None),
+        (["3.5.37"], "3.7.5", "use 3.6.18 first, then 3.7.5"),
+        (["3.6.18"], "3.5.37", None),
+        (["3.6.18"], "3.5.31", "etcd 3.5.31 can't be upgraded to 3.6 again: use 3.5.37"),
+        (["3.7.5"], "3.6.11", None),
+        (["3.7.5"], "3.6.10", "etcd 3.6.10 can't be upgraded to 3.7 again: use 3.6.18"),
         (
-            ["3.7.3"],
-            "3.5.35",
-            "is downgraded one minor version at a time, and 3.7.3 runs: use 3.6.16 first, then 3.5.35",
+            ["3.7.5"],
+            "3.5.37",
+            "is downgraded one minor version at a time, and 3.7.5 runs: use 3.6.18 first, then 3.5.37",
         ),
-        (["3.6.16", "3.7.3"], "3.5.35", "use 3.6.16 first, then 3.5.35"),
-        (["3.5.35", "3.6.16"], "3.5.35", None),
-        (["3.5.35", "3.6.16"], "3.6.16", None),
-        (["3.5.35", "3.6.16"], "3.7.3", "use 3.6.16 first, then 3.7.3"),
-        (["3.5.31", "3.6.16"], "3.6.16", "use 3.5.35 first"),
-        (["3.9.0"], "3.7.3", "a member runs etcd 3.9.0, which this operator can't upgrade"),
-        (["3.3.0", "3.5.35"], "3.5.35", "a member runs etcd 3.3.0, which this operator can't upgrade"),
+        (["3.6.18", "3.7.5"], "3.5.37", "use 3.6.18 first, then 3.5.37"),
+        (["3.5.37", "3.6.18"], "3.5.37", None),
+        (["3.5.37", "3.6.18"], "3.6.18", None),
+        (["3.5.37", "3.6.18"], "3.7.5", "use 3.6.18 first, then 3.7.5"),
+        (["3.5.31", "3.6.18"], "3.6.18", "use 3.5.37 first"),
+        (["3.9.0"], "3.7.5", "a member runs etcd 3.9.0, which this operator can't upgrade"),
+        (["3.3.0", "3.5.37"], "3.5.37", "a member runs etcd 3.3.0, which this operator can't upgrade"),
     ],
 )
 def test_changes_between_minor_versions_follow_etcds_upgrade_path(
@@ -117,11 +119,11 @@ def test_changes_between_minor_versions_follow_etcds_upgrade_path(
 @pytest.mark.parametrize(
     ("oldest", "target", "needed"),
     [
-        ("3.5.35", "3.7.0", True),
-        (None, "3.7.3", True),
-        ("3.6.0", "3.7.3", False),
-        ("3.5.35", "3.6.16", False),
-        (None, "3.6.16", False),
+        ("3.5.37", "3.7.0", True),
+        (None, "3.7.5", True),
+        ("3.6.0", "3.7.5", False),
+        ("3.5.37", "3.6.18", False),
+        (None, "3.6.18", False),
     ],
 )
 def test_a_snapshot_is_needed_before_3_7_if_3_5_may_have_written_log_entries(
@@ -142,17 +144,15 @@ def test_a_snapshot_is_needed_before_3_7_if_3_5_may_have_written_log_entries(
         ("3.6.3", "receives a snapshot"),
         (
             "3.6.8",
-            "return old data, fixed in 3.6.9: use 3.6.16, or spec.allowUnsafeVersion: true",
+            "return old data, fixed in 3.6.9: use 3.6.18, or spec.allowUnsafeVersion: true",
         ),
-        ("3.6.17", "etcd 3.6.17 is newer than 3.6.16, which this operator was tested with: use 3.6.16, or"),
-        ("3.7.4", "etcd 3.7.4 is newer than 3.7.3"),
     ],
 )
 def test_a_release_with_a_known_issue_is_reported_with_an_alternative(text: str, words: str) -> None:
     assert words in (known_issue(V(text)) or "")
 
 
-@pytest.mark.parametrize("text", ["3.5.28", "3.6.9", "3.6.11", "3.7.0", *map(str, NEWEST.values())])
+@pytest.mark.parametrize("text", ["3.5.28", "3.6.9", "3.6.11", "3.6.16", "3.6.19", "3.7.0", "3.7.100"])
 def test_other_releases_have_no_known_issue(text: str) -> None:
     assert known_issue(V(text)) is None
 
@@ -170,19 +170,19 @@ def test_the_release_required_before_an_upgrade_is_one_minor_version_lower() -> 
 @pytest.mark.parametrize(
     ("version", "flag", "known"),
     [
-        ("3.5.35", "warning-apply-duration", False),
-        ("3.5.35", "experimental-warning-apply-duration", True),
-        ("3.6.16", "warning-apply-duration", True),
-        ("3.6.16", "experimental-warning-apply-duration", True),
-        ("3.7.3", "warning-apply-duration", True),
-        ("3.7.3", "experimental-warning-apply-duration", False),
-        ("3.5.35", "experimental-warning-unary-request-duration", False),
-        ("3.6.16", "experimental-warning-unary-request-duration", True),
-        ("3.6.16", "experimental-log-format", False),
-        ("3.7.3", "stop-grpc-service-on-defrag", False),
-        ("3.5.35", "max-txn-ops", True),
-        ("3.7.3", "max-txn-ops", True),
-        ("3.6.16", "experimental-max-txn-ops", False),
+        ("3.5.37", "warning-apply-duration", False),
+        ("3.5.37", "experimental-warning-apply-duration", True),
+        ("3.6.18", "warning-apply-duration", True),
+        ("3.6.18", "experimental-warning-apply-duration", True),
+        ("3.7.5", "warning-apply-duration", True),
+        ("3.7.5", "experimental-warning-apply-duration", False),
+        ("3.5.37", "experimental-warning-unary-request-duration", False),
+        ("3.6.18", "experimental-warning-unary-request-duration", True),
+        ("3.6.18", "experimental-log-format", False),
+        ("3.7.5", "stop-grpc-service-on-defrag", False),
+        ("3.5.37", "max-txn-ops", True),
+        ("3.7.5", "max-txn-ops", True),
+        ("3.6.18", "experimental-max-txn-ops", False),
     ],
 )
 def test_each_minor_version_has_its_own_flags(version: str, flag: str, *, known: bool) -> None:
@@ -192,10 +192,10 @@ def test_each_minor_version_has_its_own_flags(version: str, flag: str, *, known:
 @pytest.mark.parametrize(
     ("version", "setting", "flags"),
     [
-        ("3.5.35", "memory-mlock", ("experimental-memory-mlock",)),
-        ("3.6.16", "memory-mlock", ("memory-mlock", "experimental-memory-mlock")),
-        ("3.7.3", "memory-mlock", ("memory-mlock",)),
-        ("3.7.3", "enable-lease-checkpoint", ()),
+        ("3.5.37", "memory-mlock", ("experimental-memory-mlock",)),
+        ("3.6.18", "memory-mlock", ("memory-mlock", "experimental-memory-mlock")),
+        ("3.7.5", "memory-mlock", ("memory-mlock",)),
+        ("3.7.5", "enable-lease-checkpoint", ()),
     ],
 )
 def test_the_flag_of_a_setting_depends_on_the_version(version: str, setting: str, flags: tuple[str, ...]) -> None:
@@ -234,3 +234,9 @@ def test_the_crd_rejects_flags_that_the_version_does_not_have() -> None:
     for expression in ("rule", "messageExpression"):
         written = [re.findall(r"\[( ?'[^]]+)\]", rule[expression]) for rule in rules]
         assert [[re.findall(r"'([^']+)'", names) for names in one] for one in written] == lists
+
+
+@pytest.mark.parametrize("text", ["3.5.35", "3.6.16", "3.7.3"])
+def test_a_defect_that_was_found_later_stops_neither_the_release_nor_its_defragmentation(text):
+    assert defects_of(V(text))
+    assert (known_issue(V(text)), defragmentation_defect(V(text))) == (None, None)

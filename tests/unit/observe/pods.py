@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
 
 MEMBER = MEMBERS[0]
-ETCD_IMAGE, CHECK_IMAGE = "example.com/etcd:v3.6.16", START_CHECK.reference
+ETCD_IMAGE, CHECK_IMAGE = "example.com/etcd:v3.6.18", START_CHECK.reference
 
 
 def waiting(reason: str, message: str = "") -> Json:

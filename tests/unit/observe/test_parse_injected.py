@@ -41,7 +41,7 @@ NOT_READY_PODS: dict[str, tuple[Json, str]] = {
     ),
     "the image of a container can't be pulled": (
         pod(beside={"proxy": PULL}, ready=NOT_READY, phase="Pending"),
-        "proxy: example.com/etcd:v3.6.16: Back-off pulling image",
+        "proxy: example.com/etcd:v3.6.18: Back-off pulling image",
     ),
     "a native sidecar has exited": (
         pod(before={"sidecar": BACK_OFF}, last=LAST, ready=NOT_READY),
@@ -97,14 +97,14 @@ PROBLEMS: dict[str, tuple[Json, Problem | None]] = {
         starting(proxy=PULL),
         Problem(
             Cause.INJECTED,
-            'proxy: example.com/etcd:v3.6.16: Back-off pulling image "example.com/proxy:1"',
+            'proxy: example.com/etcd:v3.6.18: Back-off pulling image "example.com/proxy:1"',
         ),
     ),
     "the image of a native sidecar can't be pulled": (
         starting(sidecar=PULL),
         Problem(
             Cause.INJECTED,
-            'sidecar: example.com/etcd:v3.6.16: Back-off pulling image "example.com/proxy:1"',
+            'sidecar: example.com/etcd:v3.6.18: Back-off pulling image "example.com/proxy:1"',
         ),
     ),
     "the node restarted, and an injected init container fails": (

@@ -164,10 +164,10 @@ def test_a_node_has_its_images() -> None:
     body = node("True")
     assert parse.node(body).images == frozenset()
     body["status"]["images"] = [
-        {"names": ["example.com/etcd@sha256:0d7c", "example.com/etcd:v3.6.16"]},
+        {"names": ["example.com/etcd@sha256:0d7c", "example.com/etcd:v3.6.18"]},
         {"sizeBytes": 3},
     ]
-    assert parse.node(body).images == {"example.com/etcd@sha256:0d7c", "example.com/etcd:v3.6.16"}
+    assert parse.node(body).images == {"example.com/etcd@sha256:0d7c", "example.com/etcd:v3.6.18"}
 
 
 def test_a_node_has_its_zone() -> None:

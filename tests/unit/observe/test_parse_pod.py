@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 NO_NODE = "0/3 nodes are available: 3 Insufficient memory. preemption: 0/3 nodes are available."
 UNSCHEDULABLE = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": NO_NODE}
-PULL = 'failed to resolve reference "example.com/etcd:v3.6.16": example.com/etcd:v3.6.16: not found'
+PULL = 'failed to resolve reference "example.com/etcd:v3.6.18": example.com/etcd:v3.6.18: not found'
 MISSING = 'secret "orders-bbbbb" not found'
 FATAL = '{"level":"fatal","msg":"discovery failed","error":"wal: max entry size limit exceeded"}'
 BACK_OFF = "back-off 40s restarting failed container=etcd pod=orders-bbbbb_shop(0d7c)"
@@ -52,12 +52,12 @@ CASES: dict[str, tuple[Json, Problem | None]] = {
     ),
     "the image can't be pulled": (
         pod(version=waiting("ErrImagePull", PULL), check=INITIALIZING, etcd=INITIALIZING, phase="Pending"),
-        Problem(Cause.IMAGE, f"example.com/etcd:v3.6.16: {PULL}"),
+        Problem(Cause.IMAGE, f"example.com/etcd:v3.6.18: {PULL}"),
     ),
     "the image pull is in back-off": (
         pod(
             version=waiting(
-                "ImagePullBackOff", f'Back-off pulling image "example.com/etcd:v3.6.16": ErrImagePull: {PULL}'
+                "ImagePullBackOff", f'Back-off pulling image "example.com/etcd:v3.6.18": ErrImagePull: {PULL}'
             ),
             check=INITIALIZING,
             etcd=INITIALIZING,
@@ -65,12 +65,12 @@ CASES: dict[str, tuple[Json, Problem | None]] = {
         ),
         Problem(
             Cause.IMAGE,
-            f'example.com/etcd:v3.6.16: Back-off pulling image "example.com/etcd:v3.6.16": ErrImagePull: {PULL}',
+            f'example.com/etcd:v3.6.18: Back-off pulling image "example.com/etcd:v3.6.18": ErrImagePull: {PULL}',
         ),
     ),
     "the name of the image is invalid": (
         pod(version=waiting("InvalidImageName"), check=INITIALIZING, etcd=INITIALIZING, phase="Pending"),
-        Problem(Cause.IMAGE, "example.com/etcd:v3.6.16: InvalidImageName"),
+        Problem(Cause.IMAGE, "example.com/etcd:v3.6.18: InvalidImageName"),
     ),
     "the Secret is missing": (
         pod(check=waiting("CreateContainerConfigError", MISSING), etcd=INITIALIZING, phase="Pending"),

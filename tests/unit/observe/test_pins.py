@@ -12,7 +12,7 @@ WAITING = with_spec(PINNED, version="3.7.99", image={"digest": NEW})
 
 def test_the_pin_of_the_running_version_comes_from_its_pods():
     state = cluster_state(with_pins(WAITING))
-    assert state.spec.pins == (Pin("3.6.16", digest=OLD), Pin("3.7.99", digest=NEW))
+    assert state.spec.pins == (Pin("3.6.18", digest=OLD), Pin("3.7.99", digest=NEW))
     assert not any(map(state.changed_settings, PINNED.pods.values()))
 
 

@@ -83,7 +83,7 @@ def test_the_first_limit_stays():
     [
         STABLE,
         with_record(STARTING, in_place=InPlace("r", "u", InPlacePhase.STARTING, STABLE.cluster.record)),
-        with_record(STARTING, replaced=(Replaced(1, "u", "3.6.16", 1),)),
+        with_record(STARTING, replaced=(Replaced(1, "u", "3.6.18", 1),)),
     ],
 )
 def test_a_limit_that_appears_after_the_first_client_changes_no_quota(served):

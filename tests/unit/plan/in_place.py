@@ -34,7 +34,7 @@ BACKUP = {"backup": {"storeName": "prod", "path": PATH}}
 VOLUMES = {"volumes": {"clusterID": ID}}
 STORE = StoreSpec.parse({"s3": {"bucket": "backups"}})
 CHOSEN = Restore("prod", PATH, PATH, "2026-11-22T11:00:00Z", 2**20, 700, 10**15, source_cluster_id=ID)
-SELECTED = MembershipRecord(voters=(FIRST,), joining=(SECOND,), target_version="3.6.16", restore=CHOSEN)
+SELECTED = MembershipRecord(voters=(FIRST,), joining=(SECOND,), target_version="3.6.18", restore=CHOSEN)
 PREPARED = replace(SELECTED, restore=replace(CHOSEN, phase=RestorePhase.JOINING))
 SERVING = on_nodes(an_observation(Stage.STABLE))
 

@@ -31,7 +31,7 @@ LATE = NOW.replace(minute=59)
 MIDNIGHT = NOW.replace(hour=0)
 
 
-def observed(*backups: Backup, at: datetime = LATE, version: str = "3.6.16", **settings: Any) -> Observation:
+def observed(*backups: Backup, at: datetime = LATE, version: str = "3.6.18", **settings: Any) -> Observation:
     """Return a healthy cluster with hourly backups, of which `backups` exist."""
     cluster = with_spec(STABLE, backup=backup_settings(**settings), version=version)
     return replace(cluster, backups=backups, at=at)
@@ -104,7 +104,7 @@ def test_only_the_latest_failed_backups_are_kept() -> None:
     failed = [scheduled(hour, BackupPhase.FAILED) for hour in range(7, 13)]
     deletions = {f"delete EtcdBackup {each.meta.name}" for each in failed[:-KEPT_FAILURES]}
     assert steps(observed(*failed)) == deletions
-    for_upgrades = [replace(each, version="3.7.3") for each in failed]
+    for_upgrades = [replace(each, version="3.7.5") for each in failed]
     assert steps(observed(scheduled(12), *for_upgrades)) == deletions
     assert steps(observed(*(replace(each, meta=deleting(each.meta)) for each in failed))) == set()
     assert steps(observed(scheduled(12), *(replace(each, slot=None) for each in failed))) == set(), (
@@ -159,7 +159,7 @@ def test_a_due_backup_does_not_delay_missing_pods() -> None:
     assert {"create EtcdBackup orders-20261122-1200", "create Pod orders-bbbbb"} <= steps_of(decide(broken))
 
 
-UPGRADE = "3.7.3"
+UPGRADE = "3.7.5"
 FRESH = a_backup(
     "orders-x", version=UPGRADE, slot=LATE, phase=BackupPhase.COMPLETE, saved_at=LATE, tested=True, created=LATE
 )
@@ -167,7 +167,7 @@ FRESH = a_backup(
 
 def upgrading(*backups: Backup, **settings: Any) -> Observation:
     """Return a cluster whose spec asks for the next minor version, which can read the members' logs."""
-    return with_record(observed(scheduled(12), *backups, version=UPGRADE, **settings), oldest_log_version="3.6.16")
+    return with_record(observed(scheduled(12), *backups, version=UPGRADE, **settings), oldest_log_version="3.6.18")
 
 
 def accepted(observation: Observation) -> bool:
@@ -179,7 +179,7 @@ def accepted(observation: Observation) -> bool:
 def test_a_minor_upgrade_waits_for_a_backup_that_was_restored() -> None:
     plan = back_up(cluster_state(upgrading()))
     assert plan is not None
-    body = created_body(plan, "EtcdBackup", "orders-20261122-125900-before-3.7.3")
+    body = created_body(plan, "EtcdBackup", "orders-20261122-125900-before-3.7.5")
     assert body["metadata"]["annotations"] == {BEFORE_VERSION: UPGRADE, SLOT: "2026-11-22T12:59:00Z"}
     assert (body["spec"]["restoreTest"], body["spec"]["ttl"]) == (True, "720h")
     assert not accepted(upgrading())
@@ -220,7 +220,7 @@ def test_a_failed_backup_blocks_the_upgrade_and_is_retried_later() -> None:
     assert "no such bucket" in plan.blocked[0].message
     assert steps(upgrading(failed)) == set()
     earlier = replace(failed, created=LATE - timedelta(minutes=11), slot=LATE - timedelta(minutes=11))
-    assert steps(upgrading(earlier)) == {"create EtcdBackup orders-20261122-125900-before-3.7.3"}
+    assert steps(upgrading(earlier)) == {"create EtcdBackup orders-20261122-125900-before-3.7.5"}
 
 
 def test_a_backup_that_was_not_restored_is_not_retried_at_once() -> None:
@@ -251,7 +251,7 @@ def test_an_upgrade_waits_for_its_backup_and_starts_no_second_one() -> None:
     plan = back_up(cluster_state(upgrading(running)))
     assert plan is not None
     assert (plan.action, plan.steps) == ("WaitForBackup", ())
-    assert plan.message == "the upgrade to etcd 3.7.3 is waiting for orders-x: there is no store"
+    assert plan.message == "the upgrade to etcd 3.7.5 is waiting for orders-x: there is no store"
 
 
 def test_no_backup_is_created_while_the_upgrade_is_blocked() -> None:
@@ -259,7 +259,7 @@ def test_no_backup_is_created_while_the_upgrade_is_blocked() -> None:
 
 
 def test_a_downgrade_needs_no_backup() -> None:
-    assert not needs_backup(cluster_state(observed(version="3.5.35")))
+    assert not needs_backup(cluster_state(observed(version="3.5.37")))
     assert needs_backup(cluster_state(upgrading()))
 
 
@@ -292,7 +292,7 @@ def test_a_failed_backup_after_a_dismissal_or_a_restore_is_retried_without_a_sch
         seen = observed(last, *attempts, schedule=None, dismissedClusters=["a1"])
         if restored:
             seen = with_spec(seen, backup=backup_settings(schedule=None))
-            seen = with_record(seen, replaced=(Replaced(1, "uid", "3.6.16", 1),))
+            seen = with_record(seen, replaced=(Replaced(1, "uid", "3.6.18", 1),))
         return [step.split()[-1] for step in steps(seen)]
 
     (name,) = due()

@@ -128,7 +128,7 @@ def test_each_value_of_the_annotation_starts_one_round():
 @pytest.mark.parametrize(
     ("observed", "reason", "words"),
     [
-        (all_report(FRAGMENTED, version="3.6.4"), BlockReason.DEFRAGMENTATION, "set version to 3.6.16"),
+        (all_report(FRAGMENTED, version="3.6.4"), BlockReason.DEFRAGMENTATION, "set version to 3.6.18"),
         (
             having(FRAGMENTED, replace(CALM.claims[B], capacity=700 * MI, size=700 * MI)),
             "CannotDefragment",

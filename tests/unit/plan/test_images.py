@@ -29,7 +29,7 @@ from tests.builders import (
 from tests.unit.plan.decide import cluster_state, created_body, steps_of
 
 A, D = MEMBERS[0], MEMBERS[3]
-IMAGE = frozenset({"example.com/etcd:v3.6.16", "example.com/etcd@sha256:0d7c"})
+IMAGE = frozenset({"example.com/etcd:v3.6.18", "example.com/etcd@sha256:0d7c"})
 HAVE_IMAGE = {f"node_{turn}": a_node(f"node-{turn}", images=IMAGE) for turn in (1, 2, 3, 4)}
 STABLE = with_spec(an_observation(Stage.STABLE), replicas=5)
 NO_CLAIM = on_nodes(without(with_joining(STABLE, D, ready=False), Kind.CLAIM, D), **HAVE_IMAGE)

@@ -79,11 +79,11 @@ def test_a_recorded_cluster_id_never_changes() -> None:
 
 
 def test_the_version_that_runs_is_recorded_at_bootstrap() -> None:
-    observed = with_record(an_observation(Stage.HEALTHY), target_version="3.7.3", previous_version="3.5.35")
+    observed = with_record(an_observation(Stage.HEALTHY), target_version="3.7.5", previous_version="3.5.37")
     record = decide(observed).record
-    assert (record.target_version, record.previous_version) == ("3.6.16", None)
+    assert (record.target_version, record.previous_version) == ("3.6.18", None)
     unanswered = replace(observed, etcd=replace(observed.etcd, views={}))
-    assert decide(unanswered).record.target_version == "3.7.3"
+    assert decide(unanswered).record.target_version == "3.7.5"
 
 
 @pytest.mark.parametrize("replicas", [0, 1, 5])

@@ -61,7 +61,7 @@ STATES = {
     "a learner catches up": with_learner(with_joining(STABLE, D), D),
     "a member is being removed": with_record(STABLE, removing=Removal(C, RemovalCause.SCALE_DOWN, "chosen")),
     "a member is lost": losing(STABLE, C),
-    "another version is requested": with_spec(STABLE, version="3.7.3"),
+    "another version is requested": with_spec(STABLE, version="3.7.5"),
     "a setting has changed": with_spec(STABLE, resources={"requests": {"cpu": "1"}}),
     "no member responds": not_responding(STABLE),
     "the cluster is bootstrapping": an_observation(Stage.STARTED),

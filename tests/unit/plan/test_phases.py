@@ -97,7 +97,7 @@ def test_the_old_cluster_does_not_clean_up_what_the_restore_creates():
 
 
 def search(path=PATH, **fields):
-    found = FoundBackup(path, created_at="2026-11-22T11:00:00Z", size=1, revision=700, etcd_version="3.6.16")
+    found = FoundBackup(path, created_at="2026-11-22T11:00:00Z", size=1, revision=700, etcd_version="3.6.18")
     return ran(in_phase(SERVING, "Preparing", **fields), IDENTITY.restore_pod, RestoreReports(found=found))
 
 

@@ -39,7 +39,7 @@ def requesting(before, **changes):
 
 @pytest.mark.parametrize(
     ("pin", "suffix"),
-    [({}, ":v3.6.16"), ({"tag": "fips"}, ":fips"), ({"digest": OLD}, f":v3.6.16@{OLD}")],
+    [({}, ":v3.6.18"), ({"tag": "fips"}, ":fips"), ({"digest": OLD}, f":v3.6.18@{OLD}")],
 )
 def test_the_image_has_the_tag_and_the_digest(pin, suffix):
     spec = a_spec(image=pin)
@@ -51,7 +51,7 @@ def test_a_new_tag_or_digest_restarts_the_members(pin, setting):
     assert cluster_state(with_spec(STABLE, image=pin)).changed_settings(STABLE.pods[A]) == (setting,)
 
 
-@pytest.mark.parametrize(("before", "suffix"), [(PINNED, f":v3.6.16@{OLD}"), (STABLE, ":v3.6.16")])
+@pytest.mark.parametrize(("before", "suffix"), [(PINNED, f":v3.6.18@{OLD}"), (STABLE, ":v3.6.18")])
 def test_pods_keep_the_image_of_their_version_until_the_new_one_is_accepted(before, suffix):
     waiting = requesting(before, version="3.7.99", image={"digest": NEW})
     again = without(requesting(waiting, version="3.7.99", image={"digest": NEW}), Kind.POD, C)
@@ -75,7 +75,7 @@ def test_the_requested_tag_is_not_taken_for_an_edit_of_the_pod():
 def test_no_other_member_restarts_if_the_image_has_another_version():
     restarted = having(PINNED, a_pod(C, spec=PINNED.cluster.spec, voter=True))
     assert steps_of(decide(restarted)) == {f"patch Pod {B}"}
-    wrong = reporting(restarted, C, version="3.7.3")
+    wrong = reporting(restarted, C, version="3.7.5")
     assert steps_of(decide(wrong)) == set()
     assert block_reasons(decide(wrong)) == [BlockReason.VERSION_REJECTED]
     assert steps_of(decide(with_spec(wrong, image={"digest": NEW}))) == {f"patch Pod {C}"}
@@ -84,7 +84,7 @@ def test_no_other_member_restarts_if_the_image_has_another_version():
 def with_wrong_image(before, **changes):
     """Return `before` after C has restarted with the digest NEW, which has another etcd."""
     changed = with_spec(before, **{"image": {"digest": NEW}, **changes})
-    changed = with_record(changed, target_version=changed.cluster.spec.version, previous_version="3.6.16")
+    changed = with_record(changed, target_version=changed.cluster.spec.version, previous_version="3.6.18")
     return reporting(having(changed, a_pod(C, spec=changed.cluster.spec, voter=True)), C, version="3.7.9")
 
 
@@ -113,7 +113,7 @@ def test_an_evicted_member_gets_the_last_correct_image_and_keeps_it(before, chan
 def test_without_a_correct_pod_or_a_quorum_members_get_the_default_tag():
     wrong = evicted(with_wrong_image(RUNNING), A, B)
     wrong = replace(wrong, etcd=replace(wrong.etcd, members=Unknown("no quorum")))
-    assert next_image(wrong, A).endswith(":v3.6.16")
+    assert next_image(wrong, A).endswith(":v3.6.18")
 
 
 def test_the_member_with_the_wrong_image_keeps_it():

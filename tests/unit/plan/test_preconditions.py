@@ -55,7 +55,7 @@ def test_no_cluster_bootstraps_with_an_unsafe_version_unless_the_user_allows_it(
         observed.cluster.record,
         [BlockReason.VERSION_REJECTED],
     )
-    assert "use 3.6.16" in plan.message
+    assert "use 3.6.18" in plan.message
     assert decide(with_spec(observed, version="3.6.8", allowUnsafeVersion=True)).record.target_version == "3.6.8"
 
 

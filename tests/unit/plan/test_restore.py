@@ -75,7 +75,7 @@ def found(**changes: Any) -> Json:
             "createdAt": "2026-11-22T11:00:00Z",
             "snapshot": {"sizeBytes": 2**30, "revision": 700, **changes},
             "data": {"file": "snapshot-1.db.zst"},
-            "etcd": {"version": "3.6.16"},
+            "etcd": {"version": "3.6.18"},
         },
     }
 
@@ -132,7 +132,7 @@ def test_the_newest_backup_is_recorded_with_one_first_member_and_those_that_join
     plan = decide(after_search(requested(an_observation(Stage.EMPTY)), found()))
     restore = plan.record.restore
     assert (len(plan.record.voters), len(plan.record.joining)) == (1, 2)
-    assert (plan.steps, plan.record.target_version) == ((), "3.6.16")
+    assert (plan.steps, plan.record.target_version) == ((), "3.6.18")
     assert restore is not None
     assert (restore.path, restore.revision, restore.phase) == (PATH, 700, RestorePhase.RESTORING)
 
@@ -234,9 +234,9 @@ def test_a_store_that_cannot_be_read_is_reported() -> None:
         ({"state": "Failed", "restoreTest": {"message": "etcd panicked"}}, "can't be restored: etcd panicked"),
         ({"state": "Damaged", "problem": "its data object is missing"}, "missing; set bootstrap.restore.path to an"),
         ({"data": {"file": "snapshot-1.db.zst.age"}}, "set bootstrap.restore.identitySecretName"),
-        ({"etcd": {"version": "3.7.3"}}, "set version to 3.7.3 or newer"),
-        ({"etcd": {"version": "3.8.0-rc.1"}}, "comes from etcd 3.8.0-rc.1, which 3.6.16 can't read"),
-        ({"etcd": {"version": "4.0.0"}}, "comes from etcd 4.0.0, which 3.6.16 can't read"),
+        ({"etcd": {"version": "3.7.5"}}, "set version to 3.7.5 or newer"),
+        ({"etcd": {"version": "3.8.0-rc.1"}}, "comes from etcd 3.8.0-rc.1, which 3.6.18 can't read"),
+        ({"etcd": {"version": "4.0.0"}}, "comes from etcd 4.0.0, which 3.6.18 can't read"),
         ({"snapshot": {"sizeBytes": 2**33, "revision": 700}}, "set storage.size to twice the backup"),
     ],
 )
@@ -340,7 +340,7 @@ def test_a_pod_that_restored_another_backup_does_not_count() -> None:
     [
         ({}, {"alarms": ["CORRUPT"]}, "acceptCorrupt"),
         ({"tls": {"client": "Server"}}, {"authentication": True}, "tls.client: Mutual"),
-        ({"version": "3.5.35"}, {"storageVersion": "3.6.0"}, "set version to 3.6.0 or newer"),
+        ({"version": "3.5.37"}, {"storageVersion": "3.6.0"}, "set version to 3.6.0 or newer"),
         ({"etcd": {"quota": "1Gi"}}, {}, "set a larger etcd.quota"),
     ],
 )

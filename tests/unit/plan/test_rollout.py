@@ -76,10 +76,10 @@ def restart_plan(observed: Observation) -> Plan:
 
 
 IMAGES: dict[str, tuple[str, bool, bool]] = {
-    "another version": ("gcr.io/etcd-development/etcd:v3.7.3", True, True),
+    "another version": ("gcr.io/etcd-development/etcd:v3.7.5", True, True),
     "another version, set by a webhook at creation": ("registry.local:5000/etcd:hardened", False, False),
-    "the same version, from another registry": ("registry.local:5000/etcd:v3.6.16", True, False),
-    "the same version, also with a digest": (f"example.com/etcd:v3.6.16@sha256:{'0' * 64}", True, False),
+    "the same version, from another registry": ("registry.local:5000/etcd:v3.6.18", True, False),
+    "the same version, also with a digest": (f"example.com/etcd:v3.6.18@sha256:{'0' * 64}", True, False),
     "a digest": (f"example.com/etcd@sha256:{'0' * 64}", True, False),
     "an image without a tag": ("registry.local:5000/etcd", True, False),
 }

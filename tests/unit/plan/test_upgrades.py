@@ -65,27 +65,28 @@ def all_run(version: str, *, asked: str) -> Observation:
     return running(version, version, version, accepted=version, asked=asked)
 
 
-UP = all_run("3.5.35", asked="3.6.16")
+UP = all_run("3.5.37", asked="3.6.18")
 
 ACCEPTED: dict[str, Observation] = {
     "an unsafe release, if the user allows it": with_spec(
         all_run("3.6.11", asked="3.6.8"), version="3.6.8", allowUnsafeVersion=True
     ),
     "back to an unsafe release that a member still runs": running(
-        "3.6.16", "3.6.8", "3.6.16", accepted="3.6.16", asked="3.6.8"
+        "3.6.18", "3.6.8", "3.6.18", accepted="3.6.18", asked="3.6.8"
     ),
-    "a newer release": all_run("3.6.15", asked="3.6.16"),
-    "an older release": all_run("3.6.16", asked="3.6.15"),
+    "a newer release": all_run("3.6.15", asked="3.6.18"),
+    "an untested release": all_run("3.6.18", asked="3.6.99"),
+    "an older release": all_run("3.6.18", asked="3.6.15"),
     "the next minor version": UP,
     "the next minor version, from the lowest possible release": with_record(
-        all_run("3.6.11", asked="3.7.3"), oldest_log_version="3.6.11"
+        all_run("3.6.11", asked="3.7.5"), oldest_log_version="3.6.11"
     ),
-    "another release, with a member down": not_responding(all_run("3.6.15", asked="3.6.16"), C),
+    "another release, with a member down": not_responding(all_run("3.6.15", asked="3.6.18"), C),
     "back to a minor version that a member still runs": running(
-        "3.6.16", "3.6.16", "3.5.35", accepted="3.6.16", asked="3.5.35"
+        "3.6.18", "3.6.18", "3.5.37", accepted="3.6.18", asked="3.5.37"
     ),
     "forward again, after a rollback has started": running(
-        "3.6.16", "3.5.35", "3.5.35", accepted="3.5.35", asked="3.6.16"
+        "3.6.18", "3.5.37", "3.5.37", accepted="3.5.37", asked="3.6.18"
     ),
 }
 
@@ -100,41 +101,34 @@ def test_a_version_with_a_safe_way_is_recorded_before_any_step_runs(observed: Ob
 
 REJECTED: dict[str, tuple[Observation, str]] = {
     "two minor versions at once": (
-        all_run("3.5.35", asked="3.7.3"),
-        "etcd is upgraded one minor version at a time, and 3.5.35 runs: use 3.6.16 first, then 3.7.3",
+        all_run("3.5.37", asked="3.7.5"),
+        "etcd is upgraded one minor version at a time, and 3.5.37 runs: use 3.6.18 first, then 3.7.5",
     ),
     "from a release that is too old for the upgrade": (
-        all_run("3.5.31", asked="3.6.16"),
-        "before etcd 3.6 all members must run 3.5.32 or newer, and 3.5.31 runs: use 3.5.35 first",
+        all_run("3.5.31", asked="3.6.18"),
+        "before etcd 3.6 all members must run 3.5.32 or newer, and 3.5.31 runs: use 3.5.37 first",
     ),
     "while one member runs a release that is too old": (
-        running("3.6.16", "3.6.10", "3.6.16", accepted="3.6.16", asked="3.7.3"),
-        "before etcd 3.7 all members must run 3.6.11 or newer, and 3.6.10 runs: use 3.6.16 first",
+        running("3.6.18", "3.6.10", "3.6.18", accepted="3.6.18", asked="3.7.5"),
+        "before etcd 3.7 all members must run 3.6.11 or newer, and 3.6.10 runs: use 3.6.18 first",
     ),
     "two minor versions up, in the middle of an upgrade": (
-        running("3.6.16", "3.5.35", "3.5.35", accepted="3.6.16", asked="3.7.3"),
-        "etcd is upgraded one minor version at a time, and 3.5.35 runs: use 3.6.16 first, then 3.7.3",
+        running("3.6.18", "3.5.37", "3.5.37", accepted="3.6.18", asked="3.7.5"),
+        "etcd is upgraded one minor version at a time, and 3.5.37 runs: use 3.6.18 first, then 3.7.5",
     ),
     "to a release with a known issue": (
         all_run("3.6.11", asked="3.6.8"),
         (
             "with etcd 3.6.8 a member whose process was paused may return old data, fixed in 3.6.9: use "
-            "3.6.16, or spec.allowUnsafeVersion: true to run it anyway"
-        ),
-    ),
-    "to an unknown release": (
-        all_run("3.6.16", asked="3.6.17"),
-        (
-            "etcd 3.6.17 is newer than 3.6.16, which this operator was tested with: use 3.6.16, or "
-            "spec.allowUnsafeVersion: true to run it anyway"
+            "3.6.18, or spec.allowUnsafeVersion: true to run it anyway"
         ),
     ),
     "down two minor versions at once": (
-        all_run("3.7.3", asked="3.5.35"),
-        "etcd is downgraded one minor version at a time, and 3.7.3 runs: use 3.6.16 first, then 3.5.35",
+        all_run("3.7.5", asked="3.5.37"),
+        "etcd is downgraded one minor version at a time, and 3.7.5 runs: use 3.6.18 first, then 3.5.37",
     ),
     "down with a member down": (
-        not_responding(all_run("3.7.3", asked="3.6.16"), C),
+        not_responding(all_run("3.7.5", asked="3.6.18"), C),
         f"all members must be ready before the minor version changes: 2 of 3 voters healthy; waiting for {C}",
     ),
     "with a member that serves no clients yet": (
@@ -146,7 +140,7 @@ REJECTED: dict[str, tuple[Observation, str]] = {
         f"all members must be ready before the minor version changes: 2 of 3 voters healthy; waiting for {C}",
     ),
     "with a member that is being drained": (
-        having(UP, a_pod(B, spec=a_spec(version="3.5.35"), voter=True, deleting=True)),
+        having(UP, a_pod(B, spec=a_spec(version="3.5.37"), voter=True, deleting=True)),
         f"all members must be ready before the minor version changes: 3 of 3 voters healthy; waiting for {B}",
     ),
     "with an alarm": (
@@ -154,7 +148,7 @@ REJECTED: dict[str, tuple[Observation, str]] = {
         "etcd reports memberID:1 alarm:NOSPACE: the minor version changes when that is fixed",
     ),
     "while a learner catches up": (
-        reporting(with_learner(with_joining(UP, D), D), D, version="3.5.35"),
+        reporting(with_learner(with_joining(UP, D), D), D, version="3.5.37"),
         "members are being added or removed: the minor version changes when that is done",
     ),
     "while a joining member is not ready": (
@@ -192,32 +186,32 @@ def writing_snapshots(observed: Observation, *members: str) -> Observation:
     return having(observed, *(a_pod(member, spec=made, voter=True) for member in members))
 
 
-TO_3_7 = all_run("3.6.16", asked="3.7.3")
-OLD_LOG = with_record(TO_3_7, oldest_log_version="3.5.35")
+TO_3_7 = all_run("3.6.18", asked="3.7.5")
+OLD_LOG = with_record(TO_3_7, oldest_log_version="3.5.37")
 
 
-@pytest.mark.parametrize("oldest", ["3.5.35", None], ids=["entries of 3.5", "unknown entries"])
+@pytest.mark.parametrize("oldest", ["3.5.37", None], ids=["entries of 3.5", "unknown entries"])
 def test_before_3_7_members_write_snapshots_if_their_logs_may_have_entries_of_3_5(oldest: str | None) -> None:
     plan = set_version(cluster_state(with_record(TO_3_7, oldest_log_version=oldest)))
     assert plan is not None
-    assert (plan.action, plan.record.target_version, plan.record.force_snapshots) == ("PrepareUpgrade", "3.6.16", True)
-    assert plan.message == "each member writes a snapshot with etcd 3.6.16: etcd 3.7.3 can't read log entries of 3.5"
+    assert (plan.action, plan.record.target_version, plan.record.force_snapshots) == ("PrepareUpgrade", "3.6.18", True)
+    assert plan.message == "each member writes a snapshot with etcd 3.6.18: etcd 3.7.5 can't read log entries of 3.5"
 
 
 def test_a_flag_of_the_requested_version_is_left_out_until_that_version_is_recorded() -> None:
     flags = {"warning-apply-duration": "1s", "max-txn-ops": "9"}
-    observed = with_spec(with_record(STABLE, target_version="3.5.35"), version="3.6.16", etcd={"extraArgs": flags})
+    observed = with_spec(with_record(STABLE, target_version="3.5.37"), version="3.6.18", etcd={"extraArgs": flags})
     assert cluster_state(observed).spec.etcd.extra_args == {"max-txn-ops": "9"}
-    assert cluster_state(with_record(observed, target_version="3.6.16")).spec.etcd.extra_args == flags
+    assert cluster_state(with_record(observed, target_version="3.6.18")).spec.etcd.extra_args == flags
 
 
 def test_a_cluster_that_started_with_3_6_needs_no_snapshots_before_3_7() -> None:
-    assert accepted(with_record(TO_3_7, oldest_log_version="3.6.11")) == "3.7.3"
+    assert accepted(with_record(TO_3_7, oldest_log_version="3.6.11")) == "3.7.5"
 
 
 def test_members_write_snapshots_with_the_running_version() -> None:
     spec = cluster_state(writing_snapshots(OLD_LOG)).spec
-    assert (spec.version, spec.etcd.snapshot_count) == ("3.6.16", 1)
+    assert (spec.version, spec.etcd.snapshot_count) == ("3.6.18", 1)
 
 
 @pytest.mark.parametrize("members", [(), (A, B)], ids=["none", "two of three"])
@@ -235,15 +229,15 @@ def test_3_7_is_recorded_when_every_member_has_written_a_snapshot() -> None:
     assert plan is not None
     assert plan.record == replace(
         OLD_LOG.cluster.record,
-        target_version="3.7.3",
-        previous_version="3.6.16",
-        oldest_log_version="3.6.16",
+        target_version="3.7.5",
+        previous_version="3.6.18",
+        oldest_log_version="3.6.18",
         force_snapshots=False,
     )
 
 
 def test_members_stop_writing_snapshots_if_the_running_version_is_requested_again() -> None:
-    observed = with_spec(writing_snapshots(OLD_LOG, A), version="3.6.16")
+    observed = with_spec(writing_snapshots(OLD_LOG, A), version="3.6.18")
     plan = set_version(cluster_state(observed))
     assert plan is not None
     assert plan.record == replace(observed.cluster.record, force_snapshots=False)
@@ -255,13 +249,13 @@ def test_members_do_not_start_to_write_snapshots_while_one_is_down() -> None:
 
 
 def test_the_oldest_log_version_is_the_lowest_version_that_ever_ran() -> None:
-    for first, asked, oldest in (("3.5.35", "3.6.16", "3.5.35"), ("3.6.16", "3.6.15", "3.6.15")):
+    for first, asked, oldest in (("3.5.37", "3.6.18", "3.5.37"), ("3.6.18", "3.6.15", "3.6.15")):
         plan = set_version(cluster_state(with_record(all_run(first, asked=asked), oldest_log_version=first)))
         assert plan is not None
         assert plan.record.oldest_log_version == oldest
 
 
-DOWN = all_run("3.7.3", asked="3.6.16")
+DOWN = all_run("3.7.5", asked="3.6.18")
 
 
 def converting(observed: Observation, *stored: str, job: str = "3.6.0") -> Observation:
@@ -276,7 +270,7 @@ def test_before_a_downgrade_the_leader_is_asked_to_let_members_convert_their_dat
     assert set_version(cluster_state(DOWN)) is None
     plan = prepare_downgrade(cluster_state(led_by(DOWN, B)))
     assert plan is not None
-    why = "members convert their data so that etcd 3.6 can read it, before one of them runs 3.6.16"
+    why = "members convert their data so that etcd 3.6 can read it, before one of them runs 3.6.18"
     assert (plan.steps, plan.requeue_after) == ((Downgrade(B, "3.6", why),), REQUEUE_SOON)
 
 
@@ -295,7 +289,7 @@ def test_a_downgrade_is_recorded_when_all_members_have_converted_their_data() ->
     assert prepare_downgrade(cluster_state(observed)) is None
     plan = set_version(cluster_state(observed))
     assert plan is not None
-    assert (plan.record.target_version, plan.record.oldest_log_version) == ("3.6.16", "3.6.16")
+    assert (plan.record.target_version, plan.record.oldest_log_version) == ("3.6.18", "3.6.18")
 
 
 def test_converted_data_counts_only_while_the_downgrade_is_enabled_in_etcd() -> None:
@@ -306,7 +300,7 @@ def test_converted_data_counts_only_while_the_downgrade_is_enabled_in_etcd() -> 
 
 
 def test_a_conversion_is_cancelled_if_there_is_no_way_to_the_requested_version() -> None:
-    observed = with_spec(converting(all_run("3.7.3", asked="3.7.3"), A), version="3.6.9")
+    observed = with_spec(converting(all_run("3.7.5", asked="3.7.5"), A), version="3.6.9")
     plan = prepare_downgrade(cluster_state(observed))
     assert plan is not None
     why = "etcd 3.6.9 is requested: data needn't be converted for etcd 3.6 any more"
@@ -314,7 +308,7 @@ def test_a_conversion_is_cancelled_if_there_is_no_way_to_the_requested_version()
 
 
 def test_a_conversion_for_another_version_is_cancelled_first() -> None:
-    observed = converting(all_run("3.7.3", asked="3.6.16"), A, job="3.5.0")
+    observed = converting(all_run("3.7.5", asked="3.6.18"), A, job="3.5.0")
     plan = prepare_downgrade(cluster_state(observed))
     assert plan is not None
     assert [(type(step), getattr(step, "version", "")) for step in plan.steps] == [(Downgrade, None)]
@@ -322,19 +316,19 @@ def test_a_conversion_for_another_version_is_cancelled_first() -> None:
 
 def test_the_way_back_stays_open_if_another_release_of_the_new_minor_version_is_tried() -> None:
     begun = with_record(
-        running("3.6.16", "3.5.35", "3.5.35", accepted="3.6.16", asked="3.6.15"), previous_version="3.5.35"
+        running("3.6.18", "3.5.37", "3.5.37", accepted="3.6.18", asked="3.6.15"), previous_version="3.5.37"
     )
     plan = set_version(cluster_state(begun))
     assert plan is not None
-    assert (plan.record.target_version, plan.record.previous_version) == ("3.6.15", "3.5.35")
+    assert (plan.record.target_version, plan.record.previous_version) == ("3.6.15", "3.5.37")
 
 
 def test_no_member_restarts_while_etcd_converts_its_data() -> None:
-    going = converting(all_run("3.7.3", asked="3.6.16"), A)
-    changed = with_spec(going, version="3.6.16", resources={"requests": {"cpu": "1"}})
+    going = converting(all_run("3.7.5", asked="3.6.18"), A)
+    changed = with_spec(going, version="3.6.18", resources={"requests": {"cpu": "1"}})
     assert restart(cluster_state(changed)) is None
     assert (
-        restart(cluster_state(with_spec(all_run("3.7.3", asked="3.7.3"), version="3.7.3", etcd={"snapshotCount": 5})))
+        restart(cluster_state(with_spec(all_run("3.7.5", asked="3.7.5"), version="3.7.5", etcd={"snapshotCount": 5})))
         is not None
     )
 
@@ -342,24 +336,24 @@ def test_no_member_restarts_while_etcd_converts_its_data() -> None:
 @pytest.mark.parametrize(
     "observed",
     [
-        converting(all_run("3.7.3", asked="3.7.3"), A),
-        converting(running("3.6.16", "3.7.3", "3.7.3", accepted="3.7.3", asked="3.7.3"), A, B, C),
+        converting(all_run("3.7.5", asked="3.7.5"), A),
+        converting(running("3.6.18", "3.7.5", "3.7.5", accepted="3.7.5", asked="3.7.5"), A, B, C),
     ],
     ids=["no member runs 3.6 yet", "a member runs 3.6"],
 )
 def test_a_conversion_that_is_no_longer_requested_is_cancelled(observed: Observation) -> None:
     plan = prepare_downgrade(cluster_state(observed))
     assert plan is not None
-    why = "etcd 3.7.3 is requested: data needn't be converted for etcd 3.6 any more"
+    why = "etcd 3.7.5 is requested: data needn't be converted for etcd 3.6 any more"
     assert plan.steps == (Downgrade(A, None, why),)
 
 
 @pytest.mark.parametrize(
     "observed",
     [
-        converting(running("3.6.16", "3.7.3", "3.7.3", accepted="3.6.16", asked="3.6.16"), A, B, C),
-        converting(running("3.6.16", "3.7.3", "3.7.3", accepted="3.6.16", asked="3.7.3"), A, B, C),
-        all_run("3.7.3", asked="3.7.3"),
+        converting(running("3.6.18", "3.7.5", "3.7.5", accepted="3.6.18", asked="3.6.18"), A, B, C),
+        converting(running("3.6.18", "3.7.5", "3.7.5", accepted="3.6.18", asked="3.7.5"), A, B, C),
+        all_run("3.7.5", asked="3.7.5"),
         not_responding(DOWN),
         not_responding(DOWN, C),
         UP,
@@ -378,26 +372,26 @@ def test_etcd_is_not_asked_to_start_or_cancel_a_conversion_without_need(observed
 
 
 def test_a_downgrade_can_be_reverted_while_a_member_runs_the_higher_version() -> None:
-    observed = converting(running("3.6.16", "3.7.3", "3.7.3", accepted="3.6.16", asked="3.7.3"), A, B, C)
-    assert accepted(with_record(observed, oldest_log_version="3.6.16")) == "3.7.3"
+    observed = converting(running("3.6.18", "3.7.5", "3.7.5", accepted="3.6.18", asked="3.7.5"), A, B, C)
+    assert accepted(with_record(observed, oldest_log_version="3.6.18")) == "3.7.5"
 
 
 def test_logs_may_still_have_entries_of_3_5_while_a_member_does_not_serve() -> None:
-    observed = not_responding(with_record(all_run("3.7.2", asked="3.7.3"), oldest_log_version="3.5.35"), C)
+    observed = not_responding(with_record(all_run("3.7.2", asked="3.7.5"), oldest_log_version="3.5.37"), C)
     plan = set_version(cluster_state(observed))
     assert plan is not None
-    assert (plan.record.target_version, plan.record.oldest_log_version) == ("3.7.3", "3.5.35")
+    assert (plan.record.target_version, plan.record.oldest_log_version) == ("3.7.5", "3.5.37")
 
 
 HALF_UPGRADED = with_record(
-    running("3.6.16", "3.5.35", "3.5.35", accepted="3.6.16", asked="3.6.16"), previous_version="3.5.35"
+    running("3.6.18", "3.5.37", "3.5.37", accepted="3.6.18", asked="3.6.18"), previous_version="3.5.37"
 )
 
 BACK: dict[str, tuple[str, bool]] = {
-    "the previous version": ("3.5.35", True),
+    "the previous version": ("3.5.37", True),
     "another release of the accepted minor version": ("3.6.15", True),
     "another release of the previous minor version": ("3.5.34", False),
-    "the next minor version": ("3.7.3", False),
+    "the next minor version": ("3.7.5", False),
     "an unsafe release": ("3.6.8", False),
 }
 
@@ -405,26 +399,26 @@ BACK: dict[str, tuple[str, bool]] = {
 @pytest.mark.parametrize(("asked", "possible"), BACK.values(), ids=BACK)
 def test_without_a_quorum_only_the_way_back_and_other_releases_are_possible(asked: str, *, possible: bool) -> None:
     observed = with_spec(not_responding(HALF_UPGRADED), version=asked)
-    assert accepted(observed) == (asked if possible else "3.6.16")
+    assert accepted(observed) == (asked if possible else "3.6.18")
     reported = [block.message for block in decide(observed).blocked if block.reason is BlockReason.VERSION_REJECTED]
-    words = "there is no quorum: until there is one, only 3.5.35 or another release of etcd 3.6 can be requested"
-    assert reported == ([] if possible else [f"still on etcd 3.6.16: {words}"])
+    words = "there is no quorum: until there is one, only 3.5.37 or another release of etcd 3.6 can be requested"
+    assert reported == ([] if possible else [f"still on etcd 3.6.18: {words}"])
 
 
 def test_without_a_quorum_another_release_is_accepted_and_a_new_minor_version_is_not() -> None:
-    assert accepted(not_responding(UP)) == "3.5.35"
-    assert accepted(not_responding(all_run("3.6.15", asked="3.6.16"))) == "3.6.16"
+    assert accepted(not_responding(UP)) == "3.5.37"
+    assert accepted(not_responding(all_run("3.6.15", asked="3.6.18"))) == "3.6.18"
 
 
 def test_another_release_is_accepted_although_the_first_upgraded_member_does_not_start() -> None:
-    observed = not_responding(running("3.7.3", "3.6.16", "3.6.16", accepted="3.7.3", asked="3.7.2"), A)
-    assert accepted(with_record(observed, oldest_log_version="3.6.16")) == "3.7.2"
+    observed = not_responding(running("3.7.5", "3.6.18", "3.6.18", accepted="3.7.5", asked="3.7.2"), A)
+    assert accepted(with_record(observed, oldest_log_version="3.6.18")) == "3.7.2"
 
 
 @pytest.mark.parametrize(
     ("asked", "ends"),
-    [("3.7.9", True), ("3.7.2", False), ("3.5.35", True), ("3.6.15", True)],
-    ids=["unknown release", "another release of 3.7", "downgrade", "another release of 3.6"],
+    [("3.7.9", False), ("3.7.2", False), ("3.5.37", True), ("3.6.15", True)],
+    ids=["untested release of 3.7", "another release of 3.7", "downgrade", "another release of 3.6"],
 )
 def test_members_stop_writing_snapshots_if_the_new_version_needs_none_or_is_rejected(asked: str, *, ends: bool) -> None:
     plan = set_version(cluster_state(with_spec(writing_snapshots(OLD_LOG, A), version=asked)))
@@ -435,15 +429,15 @@ def test_members_keep_writing_snapshots_while_one_is_down() -> None:
     assert set_version(cluster_state(not_responding(writing_snapshots(OLD_LOG, A), C))) is None
 
 
-UNUSED = running("3.6.16", "3.6.16", "3.6.16", accepted="3.5.35", asked="3.5.35")
+UNUSED = running("3.6.18", "3.6.18", "3.6.18", accepted="3.5.37", asked="3.5.37")
 
 
 def test_a_lower_version_is_dropped_when_no_member_runs_it_any_more() -> None:
     plan = set_version(cluster_state(UNUSED))
     assert plan is not None
-    assert plan.record == replace(UNUSED.cluster.record, target_version="3.6.16", previous_version=None)
-    assert plan.message == "no member runs etcd 3.5.35 any more, and no data has its format"
-    again = prepare_downgrade(cluster_state(with_record(UNUSED, target_version="3.6.16")))
+    assert plan.record == replace(UNUSED.cluster.record, target_version="3.6.18", previous_version=None)
+    assert plan.message == "no member runs etcd 3.5.37 any more, and no data has its format"
+    again = prepare_downgrade(cluster_state(with_record(UNUSED, target_version="3.6.18")))
     assert again is not None
     assert [type(step) for step in again.steps] == [Downgrade]
 
@@ -452,23 +446,23 @@ CRASHING = replace(a_pod(C, running=False, problem=Problem(Cause.CRASHING, "inva
 
 
 def test_a_version_that_no_member_runs_yet_is_dropped_if_a_third_one_is_requested() -> None:
-    plan = set_version(cluster_state(all_as("3.6.16", accepted="3.5.35", asked="3.7.3")))
+    plan = set_version(cluster_state(all_as("3.6.18", accepted="3.5.37", asked="3.7.5")))
     assert plan is not None
-    assert (plan.record.target_version, plan.record.previous_version) == ("3.6.16", None)
-    assert plan.message == "no member runs etcd 3.5.35 yet, and 3.7.3 is requested"
+    assert (plan.record.target_version, plan.record.previous_version) == ("3.6.18", None)
+    assert plan.message == "no member runs etcd 3.5.37 yet, and 3.7.5 is requested"
 
 
 @pytest.mark.parametrize(
     "observed",
     [
-        lambda: not_responding(all_as("3.5.35", accepted="3.6.16", asked="3.7.3"), C),
-        lambda: running("3.6.16", "3.5.35", "3.5.35", accepted="3.6.16", asked="3.7.3"),
-        lambda: all_as("3.5.35", accepted="3.6.16", asked="3.6.15"),
+        lambda: not_responding(all_as("3.5.37", accepted="3.6.18", asked="3.7.5"), C),
+        lambda: running("3.6.18", "3.5.37", "3.5.37", accepted="3.6.18", asked="3.7.5"),
+        lambda: all_as("3.5.37", accepted="3.6.18", asked="3.6.15"),
     ],
     ids=["a member may run it", "a member runs it", "another release of it is requested"],
 )
 def test_a_recorded_version_is_not_dropped_for_a_third_one_without_need(observed: Callable[[], Observation]) -> None:
-    assert accepted(observed()) != "3.5.35"
+    assert accepted(observed()) != "3.5.37"
 
 
 def all_as(version: str, *, accepted: str, asked: str) -> Observation:
@@ -479,7 +473,7 @@ def all_as(version: str, *, accepted: str, asked: str) -> Observation:
 def test_a_lower_version_with_which_a_member_does_not_start_is_dropped_too() -> None:
     plan = set_version(cluster_state(having(not_responding(UNUSED, C), CRASHING)))
     assert plan is not None
-    assert plan.record.target_version == "3.6.16"
+    assert plan.record.target_version == "3.6.18"
 
 
 @pytest.mark.parametrize(
@@ -489,8 +483,8 @@ def test_a_lower_version_with_which_a_member_does_not_start_is_dropped_too() -> 
         having(not_responding(UNUSED, C), replace(CRASHING, etcd_just_exited=True)),
         having(not_responding(UNUSED, C), replace(CRASHING, problem=Problem(Cause.INJECTED, "proxy exited with 1"))),
         without(not_responding(UNUSED, C), Kind.POD, C),
-        running("3.6.16", "3.6.16", "3.5.35", accepted="3.5.35", asked="3.5.35"),
-        converting(running("3.7.3", "3.7.3", "3.7.3", accepted="3.6.16", asked="3.6.16"), A, B, C),
+        running("3.6.18", "3.6.18", "3.5.37", accepted="3.5.37", asked="3.5.37"),
+        converting(running("3.7.5", "3.7.5", "3.7.5", accepted="3.6.18", asked="3.6.18"), A, B, C),
     ],
     ids=[
         "a member may still run it",
@@ -506,36 +500,36 @@ def test_a_lower_version_is_kept_while_a_member_or_its_data_may_need_it(observed
 
 
 def test_a_record_without_a_version_gets_the_running_one_and_not_the_requested_one() -> None:
-    assert accepted(with_record(all_run("3.5.35", asked="3.7.3"), target_version=None)) == "3.5.35"
-    unheard = not_responding(with_spec(with_record(STABLE, target_version=None), version="3.7.3"))
-    assert accepted(unheard) == "3.6.16"
+    assert accepted(with_record(all_run("3.5.37", asked="3.7.5"), target_version=None)) == "3.5.37"
+    unheard = not_responding(with_spec(with_record(STABLE, target_version=None), version="3.7.5"))
+    assert accepted(unheard) == "3.6.18"
     nothing_known = without(unheard, Kind.POD)
     assert accepted(nothing_known) is None
     assert BlockReason.VERSION_REJECTED not in {block.reason for block in decide(nothing_known).blocked}
 
 
 def test_before_bootstrap_any_version_is_accepted() -> None:
-    observed = with_spec(with_record(an_observation(Stage.STARTED), target_version="3.5.35"), version="3.7.3")
-    assert accepted(observed) == "3.7.3"
+    observed = with_spec(with_record(an_observation(Stage.STARTED), target_version="3.5.37"), version="3.7.5")
+    assert accepted(observed) == "3.7.5"
     unwritten = set_version(cluster_state(observed))
     assert unwritten is not None
-    assert unwritten.record.oldest_log_version == "3.7.3"
-    written = set_version(cluster_state(with_record(observed, oldest_log_version="3.5.35")))
+    assert unwritten.record.oldest_log_version == "3.7.5"
+    written = set_version(cluster_state(with_record(observed, oldest_log_version="3.5.37")))
     assert written is not None
-    assert written.record.oldest_log_version == "3.5.35"
+    assert written.record.oldest_log_version == "3.5.37"
 
 
 def test_the_version_is_recorded_together_with_the_first_member_names() -> None:
-    record = decide(with_spec(an_observation(Stage.EMPTY), version="3.5.35")).record
-    assert (record.target_version, record.oldest_log_version) == ("3.5.35", "3.5.35")
+    record = decide(with_spec(an_observation(Stage.EMPTY), version="3.5.37")).record
+    assert (record.target_version, record.oldest_log_version) == ("3.5.37", "3.5.37")
 
 
 def test_a_record_without_a_version_gets_one_if_members_run_the_requested_version() -> None:
-    assert accepted(with_record(STABLE, target_version=None)) == "3.6.16"
+    assert accepted(with_record(STABLE, target_version=None)) == "3.6.18"
 
 
 def test_a_recreated_pod_runs_the_recorded_version_and_not_the_requested_one() -> None:
-    observed = without(not_responding(all_run("3.5.31", asked="3.6.16"), C), Kind.POD, C)
+    observed = without(not_responding(all_run("3.5.31", asked="3.6.18"), C), Kind.POD, C)
     plan = ensure_pods(cluster_state(observed))
     assert plan is not None
     (container,) = created_body(plan, "Pod", C)["spec"]["containers"]
@@ -546,27 +540,27 @@ def test_the_plan_mentions_the_way_back_when_a_new_minor_version_starts() -> Non
     plan = set_version(cluster_state(UP))
     assert plan is not None
     assert plan.message == (
-        "changing etcd from 3.5.35 to 3.6.16; you can go back to 3.5.35 until all members have changed"
+        "changing etcd from 3.5.37 to 3.6.18; you can go back to 3.5.37 until all members have changed"
     )
     newer = set_version(cluster_state(ACCEPTED["a newer release"]))
     assert newer is not None
-    assert newer.message == "changing etcd from 3.6.15 to 3.6.16"
+    assert newer.message == "changing etcd from 3.6.15 to 3.6.18"
 
 
 def test_the_previous_version_is_forgotten_when_all_members_run_the_new_minor_version() -> None:
-    done_with = with_record(all_run("3.6.16", asked="3.6.16"), previous_version="3.5.35")
+    done_with = with_record(all_run("3.6.18", asked="3.6.18"), previous_version="3.5.37")
     plan = set_version(cluster_state(done_with))
     assert plan is not None
     assert plan.record == replace(done_with.cluster.record, previous_version=None)
-    assert plan.message == "every member runs etcd 3.6.16: going back to 3.5.35 now requires a downgrade"
+    assert plan.message == "every member runs etcd 3.6.18: going back to 3.5.37 now requires a downgrade"
 
 
 @pytest.mark.parametrize(
     "observed",
     [
         HALF_UPGRADED,
-        not_responding(with_record(all_run("3.6.16", asked="3.6.16"), previous_version="3.5.35"), MEMBERS[0]),
-        with_record(all_run("3.6.16", asked="3.6.16"), previous_version="3.6.15"),
+        not_responding(with_record(all_run("3.6.18", asked="3.6.18"), previous_version="3.5.37"), MEMBERS[0]),
+        with_record(all_run("3.6.18", asked="3.6.18"), previous_version="3.6.15"),
     ],
     ids=["a member runs it", "a member does not respond", "it is a release of the same minor version"],
 )

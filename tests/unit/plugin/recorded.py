@@ -29,7 +29,7 @@ def objects():
 def answer(**changes):
     """Return the answer of a healthy follower."""
     return Answer(
-        reads=True, has_leader=True, version="3.6.16", size=2**20, quota=2**29, revision=50, applied=9
+        reads=True, has_leader=True, version="3.6.18", size=2**20, quota=2**29, revision=50, applied=9
     )._replace(**changes)
 
 

@@ -81,7 +81,7 @@ def test_a_hibernated_cluster_needs_no_one():
 
 def test_metrics_and_alarms_are_read():
     metrics = (
-        '#\netcd_server_version{server_version="3.6.16"} 1\netcd_server_is_leader 1\n'
+        '#\netcd_server_version{server_version="3.6.18"} 1\netcd_server_is_leader 1\n'
         "etcd_mvcc_db_total_size_in_bytes 2.4576e+06\netcd_debugging_mvcc_current_revision 1.798272000000123e+15\n"
     )
     said = probe.parse(metrics, "ok", ApiError('{"health":"false","reason":"ALARM NOSPACE"}'))
@@ -128,7 +128,7 @@ def _with_alarms(words):
     ],
 )
 def test_only_an_answer_without_alarms_refutes_a_reported_one(said, phase, alarms):
-    parsed = probe.parse('#\netcd_server_version{server_version="3.6.16"} 1\n', "ok", said)
+    parsed = probe.parse('#\netcd_server_version{server_version="3.6.18"} 1\n', "ok", said)
     health = a_health(_with_alarms("etcd has raised CORRUPT"), answers=dict.fromkeys(NODE_OF, parsed))
     assert (health.phase, health.alarms) == (phase, alarms)
 
@@ -153,3 +153,15 @@ def test_an_old_status_does_not_say_that_no_one_is_needed(operator, generation, 
     found["EtcdCluster"]["status"]["phase"] = "Restoring"
     status.show_many(FakeKube(), [a_health(found, operator=operator)], None, everywhere=False)
     assert capsys.readouterr().out.endswith(f"  {words}\n")
+
+
+@pytest.mark.parametrize(
+    ("version", "auth", "defects"),
+    [("3.6.18", True, 0), ("3.6.99", True, 0), ("3.6.16", False, 1), ("3.6.16", True, 2), ("custom", True, 0)],
+)
+def test_the_list_marks_releases_with_a_known_defect(capsys, version, auth, defects):
+    health = a_health()._replace(members=[])
+    health.cluster["status"].update(version=version, auth={"enabled": auth})
+    status.show_many(FakeKube(), [health], None, everywhere=True)
+    assert (f"{version} (known defect)" in capsys.readouterr().out) is bool(defects)
+    assert len(status.summary(health)["knownDefects"]) == defects

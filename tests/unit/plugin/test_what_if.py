@@ -35,7 +35,7 @@ def test_a_setting_that_no_pod_depends_on_restarts_nothing():
 
 
 def test_an_upgrade_restarts_the_leader_last():
-    found = _predict(version="3.7.3")
+    found = _predict(version="3.7.5")
     assert (found.outcome, found.details["restarts"]) == ("Applies", [FIRST, SECOND, LEADER])
 
 
@@ -55,8 +55,8 @@ def test_scaling_up_adds_members():
 @pytest.mark.parametrize(
     ("answers", "changes", "reason"),
     [
-        ({FIRST: SILENT}, {"version": "3.7.3"}, "VersionRejected"),
-        ({FIRST: answer(alarms=("NOSPACE",))}, {"version": "3.7.3"}, "VersionRejected"),
+        ({FIRST: SILENT}, {"version": "3.7.5"}, "VersionRejected"),
+        ({FIRST: answer(alarms=("NOSPACE",))}, {"version": "3.7.5"}, "VersionRejected"),
         ({FIRST: SILENT}, {"replicas": 5}, "QuorumAtRisk"),
         (dict.fromkeys(NODE_OF, answer(reads=False, has_leader=False)), {"replicas": 1}, "NoQuorum"),
         ({}, {"storage": {"size": "2Gi"}}, "VolumeReplacementRequired"),

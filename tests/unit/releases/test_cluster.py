@@ -45,7 +45,7 @@ async def an_old_cluster():
     for labels in (*pod_labels(stand), *selectors(stand)):
         del labels[SERVING]
         labels[ROLE] = VOTER
-    status = json.loads(OLD_STATUS.read_text())
+    status = json.loads(OLD_STATUS.read_text().replace("3.6.16", cluster(stand)["spec"]["version"]))
     status |= {"clusterID": stand.status["clusterID"], "members": []}
     status["membership"]["members"] = list(stand.members)
     for condition in status["conditions"]:

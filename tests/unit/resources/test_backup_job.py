@@ -114,7 +114,7 @@ def test_permanent_failures_are_not_retried() -> None:
     assert [rule["onExitCodes"]["containerName"] for rule in rules] == ["save", "restore", "check", "prune"]
 
 
-@pytest.mark.parametrize("backup", ["a", "a" * 128, f"{'a' * 39}.b", "orders-20261217-120000-before-3.7.3"])
+@pytest.mark.parametrize("backup", ["a", "a" * 128, f"{'a' * 39}.b", "orders-20261217-120000-before-3.7.5"])
 def test_the_name_of_a_job_fits_into_a_label(backup: str) -> None:
     name = job_name(backup, "uid")
     assert len(name) <= 63

@@ -91,7 +91,7 @@ def test_metrics_and_probes_never_use_tls() -> None:
 
 
 def test_flags_have_the_names_of_the_minor_version() -> None:
-    old, new = flags(version="3.5.35"), flags(version="3.7.3")
+    old, new = flags(version="3.5.37"), flags(version="3.7.5")
     assert old["experimental-peer-skip-client-san-verification"] == "true"
     assert old["experimental-initial-corrupt-check"] == "true"
     assert not [name for name in new if name.startswith("experimental-")]

@@ -35,7 +35,7 @@ def backup(pod=POD, *, test=True, **settings):
 def replay():
     source = SourceVolume("orders-old", 2, 9, 2**30, majority=True)
     chosen, settings = replace(CHOSEN, volume=source), RestoreSettings("", None)
-    return replay_pod(IDENTITY, spec(pod=POD), MEMBER, chosen, source, settings, START_CHECK, version="3.6.16")
+    return replay_pod(IDENTITY, spec(pod=POD), MEMBER, chosen, source, settings, START_CHECK, version="3.6.18")
 
 
 PLACED = [backup(), restore(pod=POD), replay(), find_pod(IDENTITY, spec(pod=POD), "x", STORE, START_CHECK)]

@@ -151,10 +151,10 @@ def test_the_start_check_accepts_the_arguments_of_the_pod(
 
 def test_the_tag_of_etcds_image_is_its_version() -> None:
     body = pod(
-        start=JOINING, version="3.5.35", image={"repository": "registry.example:5000/etcd", "pullPolicy": "Always"}
+        start=JOINING, version="3.5.37", image={"repository": "registry.example:5000/etcd", "pullPolicy": "Always"}
     )
     for name in ("etcd", "etcd-version"):
-        assert container(body, name)["image"] == "registry.example:5000/etcd:v3.5.35"
+        assert container(body, name)["image"] == "registry.example:5000/etcd:v3.5.37"
         assert container(body, name)["imagePullPolicy"] == "Always"
 
 

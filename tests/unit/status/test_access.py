@@ -120,9 +120,9 @@ def test_other_users_are_listed_but_cannot_fill_the_status():
         (with_users(store=a_store(users={CLIENT: {"reader"}})), ["ClientUserUnmanaged"]),
         (with_users(store=a_store(users={CLIENT: {"root"}}, roles={CLIENT_ROLE: ...})), []),
         (with_users(store=a_store(users={CLIENT: {"root"}}), defaultClient="None"), ["ClientUserUnmanaged"]),
-        (reporting(with_users(), min(STABLE.pods), version="3.6.13"), ["PermissionsBypassable"]),
-        (reporting(with_users(), min(STABLE.pods), version="3.6.14"), []),
-        (reporting(STABLE, min(STABLE.pods), version="3.6.13"), []),
+        (reporting(with_users(), min(STABLE.pods), version="3.6.16"), ["KnownDefect", "PermissionsBypassable"]),
+        (reporting(with_users(), min(STABLE.pods), version="3.7.1"), ["KnownDefect"]),
+        (reporting(STABLE, min(STABLE.pods), version="3.6.16"), ["KnownDefect"]),
     ],
 )
 def test_permissions_that_are_not_what_the_spec_says_get_a_warning(observed, reasons):

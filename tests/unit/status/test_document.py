@@ -82,7 +82,7 @@ def test_each_member_has_its_id_role_phase_version_and_node() -> None:
         "id": f"{A.id:x}",
         "role": "Voter",
         "phase": "Healthy",
-        "version": "3.6.16",
+        "version": "3.6.18",
         "leader": True,
         "node": "node-1",
     }
@@ -169,7 +169,7 @@ def test_the_recorded_members_are_listed_while_etcd_does_not_respond() -> None:
 def test_the_status_has_the_cluster_id_and_the_membership() -> None:
     found = status_of(STABLE)
     assert found["clusterID"] == f"{CLUSTER_ID:x}"
-    assert found["membership"] == {"voters": list(MEMBERS[:3]), "targetVersion": "3.6.16"}
+    assert found["membership"] == {"voters": list(MEMBERS[:3]), "targetVersion": "3.6.18"}
 
 
 def test_the_names_of_the_first_members_are_saved_before_anything_is_created() -> None:
@@ -207,9 +207,9 @@ def test_when_deleted_is_the_policy_that_the_claims_have_and_not_the_requested_o
 @pytest.mark.parametrize(
     ("versions", "lowest"),
     [
-        (("3.6.16", "3.6.16", "3.6.16"), "3.6.16"),
-        (("3.6.9", "3.6.16", "3.6.16"), "3.6.9"),
-        (("3.7.0-rc.1", "3.6.16", "3.7.0-rc.1"), "3.6.16"),
+        (("3.6.18", "3.6.18", "3.6.18"), "3.6.18"),
+        (("3.6.9", "3.6.18", "3.6.18"), "3.6.9"),
+        (("3.7.0-rc.1", "3.6.18", "3.7.0-rc.1"), "3.6.18"),
     ],
 )
 def test_the_version_is_the_lowest_that_a_member_runs(versions: tuple[str, ...], lowest: str) -> None:
@@ -221,7 +221,7 @@ def test_the_version_is_the_lowest_that_a_member_runs(versions: tuple[str, ...],
 
 
 def test_the_last_known_version_is_kept_while_no_member_responds() -> None:
-    assert status_of(with_status(not_responding(STABLE), {"version": "3.6.16"}))["version"] == "3.6.16"
+    assert status_of(with_status(not_responding(STABLE), {"version": "3.6.18"}))["version"] == "3.6.18"
 
 
 def test_the_plan_has_the_time_since_when_its_action_is_the_same() -> None:
@@ -316,7 +316,7 @@ def test_joining_members_are_listed_but_not_counted_until_etcd_lists_them() -> N
         "id": f"{a_member(MEMBERS[3]).id:x}",
         "role": "Learner",
         "phase": "Syncing",
-        "version": "3.6.16",
+        "version": "3.6.18",
         "leader": False,
         "node": "",
     }

@@ -9,7 +9,7 @@ import pytest
 
 from etcd_operator.observation import Unknown
 from etcd_operator.status.warnings import warnings
-from tests.builders import MEMBERS, Stage, a_node, an_observation, with_record, with_spec
+from tests.builders import MEMBERS, Stage, a_node, an_observation, reporting, with_record, with_spec
 
 if TYPE_CHECKING:
     from etcd_operator.observation import Node, Observation
@@ -104,3 +104,32 @@ def test_nothing_is_reported_if_the_user_decides_or_the_nodes_are_unknown() -> N
     assert not warnings(replace(observed, nodes=Unknown("nodes is forbidden")))
     assert not warnings(replace(observed, pods={}))
     assert not warnings(with_record(observed, voters=()))
+
+
+def defects(observed):
+    return [each.message for each in warnings(observed) if each.reason == "KnownDefect"]
+
+
+@pytest.mark.parametrize(
+    ("version", "words"),
+    [
+        ("3.5.35", "right after a defragmentation may lose writes, fixed in 3.5.37: set version to 3.5.37"),
+        ("3.6.17", "right after a defragmentation may lose writes, fixed in 3.6.18: set version to 3.6.18"),
+        ("3.7.4", "right after a defragmentation may lose writes, fixed in 3.7.5: set version to 3.7.5"),
+        ("3.6.8", "may return old data, fixed in 3.6.9: set version to 3.6.18"),
+    ],
+)
+def test_a_defect_of_any_member_is_reported_with_the_version_to_set(version, words):
+    (message,) = defects(reporting(an_observation(Stage.STABLE), MEMBERS[1], version=version))
+    assert message.startswith(f"with etcd {version} ")
+    assert message.endswith(words)
+
+
+@pytest.mark.parametrize("version", ["3.5.37", "3.6.18", "3.6.100", "3.7.5", "3.8.0-alpha.0"])
+def test_fixed_and_untested_releases_have_no_known_defect(version):
+    assert defects(reporting(an_observation(Stage.STABLE), MEMBERS[1], version=version)) == []
+
+
+def test_a_defect_is_still_reported_while_no_member_answers():
+    observed = with_record(an_observation(Stage.STABLE), target_version="3.6.16")
+    assert defects(replace(observed, etcd=replace(observed.etcd, views={})))

@@ -29,9 +29,9 @@ MANIFEST = {
     "durationSeconds": 1.5,
     "snapshot": {"sizeBytes": 2000, "revision": 7},
     "data": {"sizeBytes": 1000},
-    "etcd": {"version": "3.6.16"},
+    "etcd": {"version": "3.6.18"},
 }
-BACKUP_SAVED = SavedBackup("shop/orders/uid/nightly", "2026-12-17T12:00:00Z", 1.5, 2000, 1000, 7, "3.6.16")
+BACKUP_SAVED = SavedBackup("shop/orders/uid/nightly", "2026-12-17T12:00:00Z", 1.5, 2000, 1000, 7, "3.6.18")
 TEST = {"passed": True, "keys": 3}
 
 KILLED = "save: it was killed, for example after a failed liveness probe; kubectl describe pod has the events"

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 STABLE = an_observation(Stage.STABLE)
 STORE = StoreSpec.parse({"s3": {"bucket": "backups"}})
-MANIFEST = SavedBackup("shop/orders/uid/nightly", "2026-11-22T12:00:00Z", 1, 1, 1, 1, "3.6.16")
+MANIFEST = SavedBackup("shop/orders/uid/nightly", "2026-11-22T12:00:00Z", 1, 1, 1, 1, "3.6.18")
 JOB = BackupJob(a_meta("job"), store="prod", cluster_uid=IDENTITY.uid)
 
 

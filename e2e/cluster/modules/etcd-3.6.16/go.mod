@@ -1,6 +1,6 @@
-// etcd 3.6.15 with its tools. The packages are named by tool lines, so that tidy
+// etcd 3.6.16 with its tools. The packages are named by tool lines, so that tidy
 // keeps what they need and no Go file is needed here.
-module etcd-operator.dev/e2e/etcd-3.6.15
+module etcd-operator.dev/e2e/etcd-3.6.16
 
 go 1.26.0
 
@@ -55,13 +55,13 @@ require (
 	github.com/tmc/grpc-websocket-proxy v0.0.0-20201229170055-e5319fda7802 // indirect
 	github.com/xiang90/probing v0.0.0-20190116061207-43a291ad63a2 // indirect
 	go.etcd.io/bbolt v1.4.3 // indirect
-	go.etcd.io/etcd/api/v3 v3.6.15 // indirect
-	go.etcd.io/etcd/client/pkg/v3 v3.6.15 // indirect
-	go.etcd.io/etcd/client/v3 v3.6.15 // indirect
-	go.etcd.io/etcd/etcdctl/v3 v3.6.15 // indirect
-	go.etcd.io/etcd/etcdutl/v3 v3.6.15 // indirect
-	go.etcd.io/etcd/pkg/v3 v3.6.15 // indirect
-	go.etcd.io/etcd/server/v3 v3.6.15 // indirect
+	go.etcd.io/etcd/api/v3 v3.6.16 // indirect
+	go.etcd.io/etcd/client/pkg/v3 v3.6.16 // indirect
+	go.etcd.io/etcd/client/v3 v3.6.16 // indirect
+	go.etcd.io/etcd/etcdctl/v3 v3.6.16 // indirect
+	go.etcd.io/etcd/etcdutl/v3 v3.6.16 // indirect
+	go.etcd.io/etcd/pkg/v3 v3.6.16 // indirect
+	go.etcd.io/etcd/server/v3 v3.6.16 // indirect
 	go.etcd.io/raft/v3 v3.6.0 // indirect
 	go.opentelemetry.io/auto/sdk v1.2.1 // indirect
 	go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc v0.59.0 // indirect
