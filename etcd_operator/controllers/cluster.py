@@ -27,7 +27,7 @@ from etcd_operator.observe.nodes import Nodes
 from etcd_operator.observe.restore import download_progress
 from etcd_operator.plan.check import ConflictingPlansError
 from etcd_operator.plan.model import Blocker, ChangeAuth, Compact, Create, Delete, LongStep, MoveLeader, Plan
-from etcd_operator.plan.planner import plan
+from etcd_operator.plan.planner import plan, with_choices
 from etcd_operator.plan.unsaved import repair
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime import events
@@ -106,7 +106,7 @@ class ClusterReconciler(Reconciler["Observation"]):
 
     def decide(self, observed: Observation, *, restricted: bool) -> Decision:
         """See `Reconciler.decide`. If `restricted`, only the steps of `plan.unsaved` are planned."""
-        stored, observed, entropy = observed, format1.translated(observed), self.entropy()
+        stored, observed, entropy = observed, with_choices(format1.translated(observed)), self.entropy()
         try:
             decision = plan(observed, start_check=self.start_check, entropy=entropy)
         except ConflictingPlansError as error:

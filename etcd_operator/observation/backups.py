@@ -59,6 +59,11 @@ class Backup:
         return self.phase in {BackupPhase.COMPLETE, BackupPhase.FAILED}
 
     @property
+    def has_problem(self) -> bool:
+        """Whether it reports an error, or something that it waits for."""
+        return bool(self.message)
+
+    @property
     def scheduled(self) -> bool:
         """Whether it was created for the schedule, and not by a user or for an upgrade."""
         return self.slot is not None and self.version is None

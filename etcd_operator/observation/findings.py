@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_operator.maintenance_record import HashCheck
+    from etcd_operator.record.maintenance import HashCheck
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import TYPE_CHECKING
+
+from etcd_operator.record.auth import AuthRecord, read_auth
+from etcd_operator.record.reported import Reported, read_reported
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -14,11 +18,12 @@ if TYPE_CHECKING:
     from etcd_operator.record import MembershipRecord
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Cluster:
     """The EtcdCluster: its spec, and what the operator has saved to its status.
 
-    `last_nodes` are the nodes on which members ran last. `uses_format1` is only for the package format1.
+    `last_nodes` are the nodes on which members ran last. `uses_format1` is only for the package format1. The raw
+    `status` is for building the next one: decisions read `record`, `auth` and `reported`.
     """
 
     meta: Meta
@@ -30,6 +35,16 @@ class Cluster:
     last_nodes: Mapping[str, str] = field(default_factory=dict)
     created: datetime | None = None
     uses_format1: bool = False
+
+    @cached_property
+    def auth(self) -> AuthRecord:
+        """What the operator has decided about etcd's users."""
+        return read_auth(self.status)
+
+    @cached_property
+    def reported(self) -> Reported:
+        """What earlier reconciles have observed."""
+        return read_reported(self.status)
 
 
 @dataclass(frozen=True, slots=True)

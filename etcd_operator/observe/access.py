@@ -86,7 +86,7 @@ def parse_user(body: Json) -> User:
 def _has_users(observed: Observation) -> bool:
     """Return whether the operator manages users. It goes on without `spec.auth`, so that it can still revoke them."""
     cluster = observed.cluster
-    has_some = "auth" in cluster.status or any(USER in each.meta.labels for each in observed.secrets.values())
+    has_some = cluster.auth.managed or any(USER in each.meta.labels for each in observed.secrets.values())
     return cluster.spec.tls.client is ClientTLS.MUTUAL and (cluster.spec.auth is not None or has_some)
 
 

@@ -5,12 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_operator.observation import Observation
 from etcd_operator.observe import etcd as etcd_reader
 from etcd_operator.observe import kubernetes
-from etcd_operator.observe.pins import with_pins
 from etcd_operator.observe.restore import download_progress
-from etcd_operator.observe.sizing import with_sizing
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
@@ -18,7 +15,7 @@ if TYPE_CHECKING:
 
     from etcd_operator.etcd.client import EtcdClient
     from etcd_operator.kube.port import Kube
-    from etcd_operator.observation import Cluster, KnownRevision
+    from etcd_operator.observation import Cluster, KnownRevision, Observation
     from etcd_operator.observe.backups import Backups
     from etcd_operator.observe.nodes import Nodes
 
@@ -43,32 +40,14 @@ async def observe(  # noqa: PLR0913 - one argument for each source
     gone, another KubeError if Kubernetes couldn't be read, and KeyError or ValueError if the installed CRD is a
     different one. What etcd didn't answer is `Unknown`.
     """
-    objects = await kubernetes.read(kube, nodes, namespace, name, now=now, unsaved_nodes=unsaved_nodes, backups=backups)
-    observed = Observation(
-        cluster=objects.cluster,
-        pods=objects.pods,
-        claims=objects.claims,
-        secrets=objects.secrets,
-        services=objects.services,
-        budgets=objects.budgets,
-        unowned=objects.unowned,
-        etcd=await etcd_reader.read(etcd, objects, highest(objects.cluster)),
-        at=now,
-        nodes=objects.nodes,
-        classes=objects.classes,
-        other_nodes=objects.other_nodes,
-        backups=objects.backups,
+    observed = await kubernetes.read(
+        kube, nodes, namespace, name, now=now, unsaved_nodes=unsaved_nodes, backups=backups
+    )
+    return replace(
+        observed,
+        etcd=await etcd_reader.read(etcd, observed, highest(observed.cluster)),
         restore_pods={
             name: pod if pod.ip is None else replace(pod, downloaded=await progress(pod.ip))
-            for name, pod in objects.restore_pods.items()
+            for name, pod in observed.restore_pods.items()
         },
-        store=objects.store,
-        restores=objects.restores,
-        kept_claims=objects.kept_claims,
-        volume_pods=objects.volume_pods,
-        kept_cas=objects.kept_cas,
-        source_backup=objects.source_backup,
-        running_backups=objects.running_backups,
-        backup_store=objects.backup_store,
     )
-    return with_sizing(with_pins(observed))

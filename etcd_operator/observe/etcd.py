@@ -17,8 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable
 
     from etcd_operator.etcd.client import EtcdClient
-    from etcd_operator.observation import KnownRevision
-    from etcd_operator.observe.kubernetes import Objects
+    from etcd_operator.observation import KnownRevision, Observation
 
 Answer = TypeVar("Answer")
 
@@ -32,21 +31,21 @@ The connection attempt continues in the background, so a slow one succeeds in a 
 """
 
 
-async def read(etcd: EtcdClient, objects: Objects, highest: KnownRevision | None = None) -> Etcd:
+async def read(etcd: EtcdClient, observed: Observation, highest: KnownRevision | None = None) -> Etcd:
     """Ask each Pod that has an address for its status and the member list.
 
     `members` is the first list on which a quorum agreed, `Unknown` if there is none. Answers of another cluster are
     ignored. Revisions are compared with `highest`, which must be from before this call.
     """
-    endpoints = _endpoints(objects)
+    endpoints = _endpoints(observed)
     await etcd.retain_only(endpoints)
     answers = await asyncio.gather(
         *(
             _ask(
                 etcd,
                 endpoint,
-                within=_deadline(objects, name),
-                starts=not objects.pods[name].receives_traffic,
+                within=_deadline(observed, name),
+                starts=not observed.pods[name].receives_traffic,
                 at_least=0 if highest is None else highest.revision,
             )
             for name, endpoint in endpoints.items()
@@ -67,23 +66,23 @@ async def read(etcd: EtcdClient, objects: Objects, highest: KnownRevision | None
     return Etcd(views=views, members=members, endpoints=endpoints, highest=highest)
 
 
-def _deadline(objects: Objects, member: str) -> float:
-    known = {} if isinstance(objects.nodes, Unknown) else objects.nodes
-    pod = objects.pods[member]
+def _deadline(observed: Observation, member: str) -> float:
+    known = {} if isinstance(observed.nodes, Unknown) else observed.nodes
+    pod = observed.pods[member]
     node = known.get(pod.node or "")
     is_up = pod.receives_traffic or (pod.etcd_ready and not pod.meta.deleting)
     return DEADLINE if is_up and (node is None or node.ready) else SHORT_DEADLINE
 
 
-def _endpoints(objects: Objects) -> dict[str, Endpoint]:
+def _endpoints(observed: Observation) -> dict[str, Endpoint]:
     """Return the addresses of the Pods, so that neither DNS nor kube-proxy can interfere."""
-    cluster = objects.cluster
+    cluster = observed.cluster
     identity = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)
-    encrypted, secret = cluster.spec.tls.client is not ClientTLS.OFF, objects.secrets.get(identity.operator_secret)
+    encrypted, secret = cluster.spec.tls.client is not ClientTLS.OFF, observed.secrets.get(identity.operator_secret)
     if encrypted and (secret is None or CA_BUNDLE not in secret.data):
         return {}
     endpoints: dict[str, Endpoint] = {}
-    for pod in objects.pods.values():
+    for pod in observed.pods.values():
         if pod.ip is None or not pod.running:
             continue
         tls = None

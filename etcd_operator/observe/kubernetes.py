@@ -3,42 +3,39 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from etcd_operator.etcd.quorum import single_point_of_failure
-from etcd_operator.format1.read import may_have_data
 from etcd_operator.kube.errors import NotFound, Refused
-from etcd_operator.observation import Cause, Problem, Unknown, UnownedObject, places_of
+from etcd_operator.observation import (
+    Cause,
+    Claim,
+    Observation,
+    Pod,
+    Problem,
+    RestorePod,
+    Unknown,
+    places_of,
+)
 from etcd_operator.observe import parse
 from etcd_operator.observe.backups import Backups
 from etcd_operator.observe.in_place import read_restores, read_source_backup, running_source
-from etcd_operator.observe.restore import parse_restore_pod, read_store
+from etcd_operator.observe.objects import observation_of
+from etcd_operator.observe.restore import read_store
 from etcd_operator.observe.running_backups import read_running_backups
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, CLUSTER_UID, KEPT_CA, MARKED, USER, is_replaced
+from etcd_operator.resources.ownership import CLUSTER, CLUSTER_UID, MARKED, is_replaced
 from etcd_operator.resources.quantity import whole_number
-from etcd_operator.resources.restore_pod import RESTORES
-from etcd_operator.resources.users import secret_of
-from etcd_operator.resources.volume_pod import OF_VOLUME
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from etcd_operator.api.backup import StoreSpec
     from etcd_operator.kube.port import Json, Kube
     from etcd_operator.observation import (
-        Backup,
-        Budget,
-        Claim,
         Cluster,
         Node,
-        Pod,
-        RestorePod,
-        RestoreRequest,
-        Secret,
-        Service,
     )
     from etcd_operator.observe.nodes import Nodes
 
@@ -48,33 +45,9 @@ READ_EVENTS_AFTER = timedelta(seconds=10)
 GROWTH_TROUBLE = frozenset({"VolumeResizeFailed", "FileSystemResizeFailed", "ExternalExpanding"})
 """Events that explain why a volume doesn't expand. Older ones about the claim no longer matter."""
 
+Troubled = TypeVar("Troubled", Pod, Claim, RestorePod)
+
 _LISTED = (Kind.POD, Kind.CLAIM, Kind.SECRET, Kind.SERVICE, Kind.BUDGET)
-
-
-@dataclass(frozen=True, slots=True)
-class Objects:
-    """The objects of one cluster by name. `unowned` have its name but another UID."""
-
-    cluster: Cluster
-    pods: Mapping[str, Pod]
-    claims: Mapping[str, Claim]
-    secrets: Mapping[str, Secret]
-    services: Mapping[str, Service]
-    budgets: Mapping[str, Budget]
-    unowned: tuple[UnownedObject, ...]
-    nodes: Mapping[str, Node] | Unknown
-    classes: Mapping[str, bool] | Unknown = field(default_factory=dict)
-    other_nodes: tuple[Node, ...] = ()
-    backups: tuple[Backup, ...] | Unknown = ()
-    restore_pods: Mapping[str, RestorePod] = field(default_factory=dict)
-    store: StoreSpec | Unknown | None = None
-    restores: tuple[RestoreRequest, ...] | Unknown = ()
-    kept_claims: Mapping[str, Claim] = field(default_factory=dict)
-    volume_pods: Mapping[str, RestorePod] = field(default_factory=dict)
-    kept_cas: Mapping[str, Secret] = field(default_factory=dict)
-    source_backup: Backup | Unknown | None = None
-    running_backups: tuple[Backup, ...] | Unknown = ()
-    backup_store: StoreSpec | Unknown | None = None
 
 
 async def read(
@@ -86,8 +59,8 @@ async def read(
     now: datetime,
     unsaved_nodes: Mapping[str, str] | None = None,
     backups: Backups | None = None,
-) -> Objects:
-    """Read the EtcdCluster `name`, all objects with its label, and their `nodes`.
+) -> Observation:
+    """Read the EtcdCluster `name`, all objects with its label, and their `nodes`. etcd isn't asked yet.
 
     `unsaved_nodes` replace the members' last nodes in the status. Raises NotFound if the EtcdCluster is gone, and
     another KubeError if anything couldn't be read.
@@ -97,92 +70,69 @@ async def read(
         asyncio.gather(*(kube.list(kind, namespace, labels=f"{CLUSTER}={name}") for kind in _LISTED)),
         read_restores(kube, namespace, name),
     )
-    uid, cluster = raw["metadata"]["uid"], parse.cluster(raw)
+    cluster = parse.cluster(raw)
     if unsaved_nodes:
         cluster = replace(cluster, last_nodes={**cluster.last_nodes, **unsaved_nodes})
-    by_kind = dict(zip(_LISTED, lists, strict=True))
-    kept_cas = [parse.secret(body) for body in by_kind[Kind.SECRET] if _label(body, KEPT_CA)]
-    by_kind[Kind.SECRET] = [body for body in by_kind[Kind.SECRET] if not _label(body, KEPT_CA)]
-    unlabelled = await _unlabelled(kube, cluster, by_kind[Kind.CLAIM])
-    by_kind[Kind.CLAIM] = [*by_kind[Kind.CLAIM], *(body for body in unlabelled if _uid_label(body) not in {"", uid})]
-    ours = {kind: [body for body in bodies if _is_ours(kind, body, uid)] for kind, bodies in by_kind.items()}
-    ours[Kind.CLAIM] += [body for body in unlabelled if _uid_label(body) in {"", uid}]
-    pods = [parse.pod(body) for body in ours[Kind.POD] if not _label(body, RESTORES)]
-    restore_pods = [parse_restore_pod(body) for body in ours[Kind.POD] if _label(body, RESTORES)]
-    kept = [parse.claim(body) for body in by_kind[Kind.CLAIM] if _is_kept(body, uid)]
-    source = running_source(cluster, restores)
-    claims = [parse.claim(body) for body in ours[Kind.CLAIM]]
-    with_pod = {pod.member for pod in pods}
-    former = (node for member, node in cluster.last_nodes.items() if member not in with_pod)
-    places = (
-        *(pod.node for pod in pods),
-        *(pod.node for pod in restore_pods),
-        *(claim.node for claim in claims),
-        *(claim.node for claim in kept if source is not None or _is_unmarked(claim)),
-        *former,
-    )
-    waiting = [body["metadata"]["uid"] for kind in (Kind.POD, Kind.CLAIM) for body in ours[kind] if _waits(body, now)]
+    listed = dict(zip(_LISTED, lists, strict=True))
+    unlabelled = await _unlabelled(kube, cluster, listed[Kind.CLAIM])
+    found = observation_of(cluster, listed, unlabelled, now=now)
+    source, claims = running_source(cluster, restores), found.claims.values()
+    pending = (*listed[Kind.POD], *listed[Kind.CLAIM], *unlabelled)
+    ours = {each.meta.uid for objects in _with_problems(found) for each in objects.values()}
+    waiting = [uid for body in pending if (uid := body["metadata"]["uid"]) in ours and _waits(body, now)]
     backups = Backups() if backups is None else backups
     causes, known, classes, saved, store, source_backup = await asyncio.gather(
         _events(kube, namespace, waiting, {claim.meta.uid for claim in claims if claim.expanding}),
-        nodes.read(kube, set(filter(None, places)), now=now),
+        nodes.read(kube, _node_names(found, restores=source is not None), now=now),
         _classes(kube, cluster, claims),
         backups.read(kube, cluster, now=now),
         read_store(kube, cluster, source),
-        read_source_backup(kube, cluster, source, (*claims, *kept)),
+        read_source_backup(kube, cluster, source, (*claims, *found.kept_claims.values())),
     )
-    restore_pods = [replace(pod, problem=pod.problem or causes.get(pod.meta.uid)) for pod in restore_pods]
-    crowded = _is_crowded(cluster, pods, known)
-    return Objects(
-        cluster=cluster,
-        pods={pod.meta.name: replace(pod, problem=pod.problem or causes.get(pod.meta.uid)) for pod in pods},
-        claims={claim.meta.name: replace(claim, problem=causes.get(claim.meta.uid)) for claim in claims},
-        secrets={secret.meta.name: secret for secret in map(parse.secret, ours[Kind.SECRET])},
-        services={service.meta.name: service for service in map(parse.service, ours[Kind.SERVICE])},
-        budgets={budget.meta.name: budget for budget in map(parse.budget, ours[Kind.BUDGET])},
-        unowned=tuple(
-            sorted(
-                UnownedObject(kind.value.kind, body["metadata"]["name"], _uid_label(body), _data_since(kind, body))
-                for kind, bodies in by_kind.items()
-                for body in bodies
-                if not _is_ours(kind, body, uid)
-            )
-        ),
+    return replace(
+        found,
+        pods=_explained(found.pods, causes),
+        claims=_explained(found.claims, causes),
+        restore_pods=_explained(found.restore_pods, causes),
+        volume_pods=_explained(found.volume_pods, causes),
         nodes=known,
         classes=classes,
-        other_nodes=await nodes.read_any(kube, now=now) if crowded else (),
+        other_nodes=await nodes.read_any(kube, now=now) if _is_crowded(cluster, found.pods.values(), known) else (),
         backups=saved,
-        restore_pods={pod.meta.name: pod for pod in restore_pods if pod.meta.labels[RESTORES] != OF_VOLUME},
         store=store,
         restores=restores,
-        kept_claims={claim.meta.name: claim for claim in kept},
-        volume_pods={pod.meta.name: pod for pod in restore_pods if pod.meta.labels[RESTORES] == OF_VOLUME},
-        kept_cas={secret.meta.name: secret for secret in kept_cas},
         source_backup=source_backup,
         running_backups=await read_running_backups(kube, cluster, source),
         backup_store=await backups.read_store(kube, cluster, now=now),
     )
 
 
-def _label(body: Json, name: str) -> str:
-    return str(body["metadata"].get("labels", {}).get(name, ""))
+def _with_problems(found: Observation) -> tuple[Mapping[str, Pod | Claim | RestorePod], ...]:
+    """Return the objects whose events may name a problem."""
+    return found.pods, found.claims, found.restore_pods, found.volume_pods
 
 
-def _is_kept(claim: Json, uid: str) -> bool:
-    """Return whether the claim has data of an earlier or a replaced cluster."""
-    return not _is_ours(Kind.CLAIM, claim, uid) and _data_since(Kind.CLAIM, claim) is not None
+def _explained(objects: Mapping[str, Troubled], causes: Mapping[str, Problem]) -> dict[str, Troubled]:
+    """Return the objects with the problems that their events report, unless they report one themselves."""
+    return {
+        name: replace(each, problem=causes[each.meta.uid]) if each.meta.uid in causes and not each.problem else each
+        for name, each in objects.items()
+    }
+
+
+def _node_names(found: Observation, *, restores: bool) -> set[str]:
+    """Return the nodes of the cluster's Pods and claims, and those on which members without a Pod ran last."""
+    kept = (claim for claim in found.kept_claims.values() if restores or _is_unmarked(claim))
+    places = (
+        *(each.node for objects in _with_problems(found) for each in objects.values()),
+        *(claim.node for claim in kept),
+        *(node for member, node in found.cluster.last_nodes.items() if member not in found.pods),
+    )
+    return set(filter(None, places))
 
 
 def _is_unmarked(claim: Claim) -> bool:
     return is_replaced(claim.meta.labels.get(CLUSTER_UID, "")) and MARKED not in claim.meta.annotations
-
-
-def _data_since(kind: Kind, body: Json) -> datetime | None:
-    """Return when a claim was created that keeps the data of a cluster. With an owner, Kubernetes deletes it."""
-    about = body["metadata"]
-    has_data = CLUSTER_ID in about.get("labels", {}) or may_have_data(body)
-    keeps = kind is Kind.CLAIM and has_data and not about.get("ownerReferences")
-    return datetime.fromisoformat(about["creationTimestamp"]) if keeps and "deletionTimestamp" not in about else None
 
 
 def _is_crowded(cluster: Cluster, pods: Iterable[Pod], nodes: Mapping[str, Node] | Unknown) -> bool:
@@ -231,20 +181,6 @@ async def _expands(kube: Kube, name: str) -> bool:
         return bool((await kube.get(Kind.STORAGE_CLASS, None, name)).get("allowVolumeExpansion"))
     except NotFound:
         return False
-
-
-def _uid_label(body: Json) -> str:
-    return _label(body, CLUSTER_UID)
-
-
-def _is_ours(kind: Kind, body: Json, uid: str) -> bool:
-    """Return whether the object belongs to the cluster `uid`: by label and, except for claims, by owner.
-
-    The Secret of an EtcdUser belongs to whichever cluster has the name in its label.
-    """
-    if kind is Kind.SECRET and (user := _label(body, USER)):
-        return bool(body["metadata"]["name"] == secret_of(user))
-    return _uid_label(body) == uid and (kind is Kind.CLAIM or parse.meta(body).owner == uid)
 
 
 async def _events(kube: Kube, namespace: str, waiting: list[str], growing: set[str]) -> dict[str, Problem]:

@@ -4,20 +4,18 @@ from __future__ import annotations
 
 import base64
 import re
-from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.cluster import ClusterSpec, Json
-from etcd_operator.api.pin import Pin
-from etcd_operator.api.sizing import Sizing
 from etcd_operator.api.store_check import StoreCheck
 from etcd_operator.api.times import duration
 from etcd_operator.format1 import read as format1
 from etcd_operator.observation import Backup, Budget, Cause, Claim, Cluster, Meta, Node, Pod, Problem, Secret, Service
 from etcd_operator.observe.container_problem import OWN_CONTAINERS, container_problem
 from etcd_operator.record import read_record
+from etcd_operator.record.choices import with_saved_choices
 from etcd_operator.resources.backup import BEFORE_VERSION, SLOT
 from etcd_operator.resources.ownership import CLUSTER_UID, MEMBER, TRAFFIC_STOPPED_AT
 from etcd_operator.resources.pod import (
@@ -67,14 +65,12 @@ def cluster(body: Json) -> Cluster:
     status = body.get("status", {})
     record = read_record(format1.record(status))
     spec = ClusterSpec.parse(format1.spec(body["spec"]))
-    saved = (Pin.parse(each["version"], each) for each in status.get("pinnedImages", ()))
-    pins = (*(pin for pin in saved if pin.version in record.versions - {spec.version}), *spec.pins)
     nodes = {member["name"]: member["node"] for member in status.get("members", ()) if "node" in member}
     return Cluster(
         meta=meta(body),
         namespace=body["metadata"]["namespace"],
         generation=body["metadata"]["generation"],
-        spec=replace(spec, sizing=Sizing.parse(status.get("sizing", {})), pins=pins),
+        spec=with_saved_choices(spec, status, record.versions),
         record=record,
         status=status,
         last_nodes=dict(record.abandoned) | nodes,

@@ -44,6 +44,7 @@ def checked(state: ClusterState, plans: Sequence[Plan]) -> Plan:
         tuple(step for plan in plans for step in plan.steps),
         tuple(blocker for plan in plans for blocker in plan.blocked),
         requeue_after=min(plan.requeue_after for plan in plans),
+        awaits=plans[0].awaits,
     )
 
 

@@ -6,6 +6,7 @@ A step has the conditions under which it may run, and never prints a secret.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Meta
     from etcd_operator.pki import Profile
     from etcd_operator.record import MembershipRecord
+    from etcd_operator.record.auth import AuthRecord
     from etcd_operator.resources.ca_change import Change, Start
     from etcd_operator.resources.kinds import Kind
 
@@ -236,7 +238,9 @@ EtcdStep = MembershipChange | MoveLeader | Downgrade | DisarmAlarms
 LongStep = Compact | CompareHashes
 """These may take minutes, so they continue beside later reconciles."""
 
-Step = Create | Patch | Delete | CreateCA | ChangeCA | KeepCA | WriteSecret | EtcdStep | ChangeAuth | LongStep
+KubernetesStep = Create | Patch | Delete | CreateCA | ChangeCA | KeepCA | WriteSecret
+
+Step = KubernetesStep | EtcdStep | ChangeAuth | LongStep
 """Steps on etcd run only if its member list is still the one that was observed."""
 
 
@@ -261,6 +265,13 @@ class Blocker:
     missing_object: ObjectReference | None = None
 
 
+class Awaited(Enum):
+    """What a plan waits for, if that may take far longer than a usual wait."""
+
+    USER = auto()
+    BACKUP = auto()
+
+
 @dataclass(frozen=True, slots=True)
 class Plan:
     """What the operator does in this reconcile.
@@ -268,6 +279,7 @@ class Plan:
     `record` is saved to the status before any step runs, so the next reconcile can continue after a crash. Steps are
     independent: if one fails, the others still run. After `requeue_after` seconds the cluster is reconciled again, or
     earlier if something changes. `under_way` is whether a disruption that needs no more steps hasn't ended yet.
+    `auth` is saved together with `record`; None keeps what is saved.
     """
 
     action: Action
@@ -277,6 +289,8 @@ class Plan:
     blocked: tuple[Blocker, ...] = ()
     requeue_after: float = REQUEUE_STABLE
     under_way: bool = False
+    awaits: Awaited | None = None
+    auth: AuthRecord | None = None
 
 
 def save(action: Action, message: str, record: MembershipRecord) -> Plan:

@@ -65,6 +65,7 @@ from etcd_operator.plan.facts.rollback import with_rollback
 from etcd_operator.plan.facts.rotation import secrets_are_current
 from etcd_operator.plan.in_place.phases import restore_in_place
 from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
+from etcd_operator.plan.pins import with_pins
 from etcd_operator.plan.rollback import contain_rollback
 from etcd_operator.plan.rules.authorities import change_cas, concerns_certificates, renew_cas
 from etcd_operator.plan.rules.backups import back_up
@@ -88,7 +89,8 @@ from etcd_operator.plan.rules.restore import (
 )
 from etcd_operator.plan.rules.retired import forget_abandoned, retire_volumes
 from etcd_operator.plan.rules.upgrades import set_version
-from etcd_operator.plan.rules.users import sync_users
+from etcd_operator.plan.rules.users import next_auth_record, sync_users
+from etcd_operator.plan.sizing import with_sizing
 from etcd_operator.plan.stalls import with_stall
 from etcd_operator.plan.state import ClusterState
 
@@ -171,6 +173,11 @@ TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
 )
 
 
+def with_choices(observed: Observation) -> Observation:
+    """Return `observed` with the sizing and the images that are in force from now on. `plan` relies on them."""
+    return with_sizing(with_pins(observed))
+
+
 def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -> Plan:
     """Return what to do now for the cluster in `observed`.
 
@@ -179,9 +186,8 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     """
     state = with_rollback(ClusterState(observed, start_check, entropy))
     decision = restore_in_place(state, _manage)
-    return with_policies(
-        state, with_stall(observed, _manage(state) if decision is None else checked(state, [decision]))
-    )
+    decision = with_stall(observed, _manage(state) if decision is None else checked(state, [decision]))
+    return replace(with_policies(state, decision), auth=next_auth_record(observed))
 
 
 def _manage(state: ClusterState) -> Plan:

@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.observation import Unauthorized, Unknown
-from etcd_operator.plan.in_place.phases import PAUSED
-from etcd_operator.plan.model import Blocker
+from etcd_operator.plan.model import Awaited, Blocker
 from etcd_operator.resources.names import CLIENT_PORT, METRICS_PORT, PEER_PORT
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from etcd_operator.api.cluster import Json
     from etcd_operator.observation import Claim, Cluster, Observation, Pod, RestorePod, Secret, Service
     from etcd_operator.plan.model import Plan
 
@@ -37,19 +35,13 @@ _NO_WAIT = frozenset({Action.STABLE, Action.PAUSED, Action.HIBERNATED, Action.WA
 _KUBERNETES_FINALIZERS = frozenset({"kubernetes.io/pvc-protection", "foregroundDeletion", "orphan"})
 
 
-def unchanged_since(saved: Json, plan: Plan, now: datetime) -> datetime:
-    """Return since when the saved `status.plan` has the action and the message of `plan`."""
-    same = (saved.get("action"), saved.get("message")) == (plan.action, plan.message)
-    return datetime.fromisoformat(saved["unchangedSince"]) if same and "unchangedSince" in saved else now
-
-
 def with_stall(observed: Observation, plan: Plan) -> Plan:
     """Return `plan`, blocked if it has waited too long. Beside another blocker, only if there is more to say."""
     if plan.steps or plan.record != observed.cluster.record or plan.action in _NO_WAIT:
         return plan
-    if plan.action is Action.PREPARE_RESTORE and (run := plan.record.in_place) and run.progress == PAUSED:
+    if plan.awaits is Awaited.USER:
         return plan
-    since = unchanged_since(observed.cluster.status.get("plan", {}), plan, observed.at)
+    since = observed.cluster.reported.unchanged_since(plan.action, plan.message, observed.at)
     causes = [*_finalizers(observed), *_unreachable(observed)]
     if (plan.blocked and not causes) or observed.at - since < (WITH_CAUSE_AFTER if causes else _usual(observed, plan)):
         return plan
@@ -63,8 +55,7 @@ def _usual(observed: Observation, plan: Plan) -> timedelta:
     spec = observed.cluster.spec
     if plan.action in {Action.WAIT_FOR_BACKUP, Action.WAIT_FOR_MAINTENANCE} and spec.backup is not None:
         return STALLED_AFTER + spec.backup.timeout
-    running = () if isinstance(observed.running_backups, Unknown) else observed.running_backups
-    if any(backup.path in plan.message for backup in running):
+    if plan.awaits is Awaited.BACKUP:
         return STALLED_AFTER + max(BACKUP_TIMEOUT, spec.backup.timeout if spec.backup else BACKUP_TIMEOUT)
     return STALLED_AFTER + timedelta(seconds=max(spec.sizing.database, plan.record.restored_bytes) / SLOWEST_COPY)
 

@@ -78,7 +78,7 @@ def known_generation(observed: Observation, role: str) -> int:
     record = observed.cluster.record
     if not (record.bootstrapped or record.in_place or observed.pods):
         return 0
-    saved: int = observed.cluster.status.get("certificates", {}).get(STATUS_FIELDS[role], {}).get("generation", 0)
+    saved = observed.cluster.reported.ca_generations[STATUS_FIELDS[role]]
     return max((saved, *(generation_of(observed, member, role) for member in record.all_members)))
 
 

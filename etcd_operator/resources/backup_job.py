@@ -213,7 +213,7 @@ def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSetting
     yield f"--context={json.dumps({'spec': observed.cluster_spec}, separators=(',', ':'))}"
     if tls is not ClientTLS.OFF:
         yield f"--cacert={_TLS}/{CA_BUNDLE}"
-    if "serverName" in cluster.status.get("certificates", {}):
+    if cluster.reported.has_server_name:
         yield f"--server-name={identity.client_service}.{identity.namespace}.svc"
     if tls is ClientTLS.MUTUAL:
         yield from (f"--cert={_TLS}/{CERTIFICATE}", f"--key={_TLS}/{KEY}")

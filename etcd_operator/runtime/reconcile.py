@@ -21,17 +21,14 @@ from etcd_operator.kube.errors import AlreadyExists, Conflict, NotFound, Refused
 from etcd_operator.plan.model import (
     REQUEUE_STABLE,
     Blocker,
-    ChangeAuth,
-    ChangeCA,
     Create,
     CreateCA,
     Delete,
-    KeepCA,
+    KubernetesStep,
     LongStep,
-    ObjectReference,
-    Patch,
     WriteSecret,
 )
+from etcd_operator.plan.step_names import ALL_MEMBERS, described, key_of, object_of
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime import events
 from etcd_operator.runtime.backoff import Backoff
@@ -143,7 +140,7 @@ class Reconciler(ABC, Generic[Observed]):
         stale = self._status.failing
         restricted = stale or self._steps.stops_pod
         decision = self.decide(observed, restricted=restricted)
-        self._backoff.retain_only({_key(step) for step in decision.steps})
+        self._backoff.retain_only({key_of(step) for step in decision.steps})
         blocked = (*self._backoff.blocks(self.timer()), *self._unanswered(), *decision.blocked)
         status = decision.status(blocked)
         saved = await self._save_status(decision, status)
@@ -175,7 +172,7 @@ class Reconciler(ABC, Generic[Observed]):
         known = {block.action for block in self._backoff.blocks(self.timer())}
         message = "the API server has not answered yet: an admission webhook may be slow"
         for key in self._steps.slow(self.timer()):
-            if (what := _action(key)) not in known and key[1] != _ALL_MEMBERS:
+            if (what := described(key)) not in known and key[1] != ALL_MEMBERS:
                 yield Blocker(what, BlockReason.API_SERVER, message)
 
     def _unsaved_notes(self, decision: Decision, blocked: tuple[Blocker, ...]) -> list[Note]:
@@ -202,12 +199,14 @@ class Reconciler(ABC, Generic[Observed]):
         """
         now = self.timer()
         due = {
-            _key(step): step for step in steps if self._backoff.due(_key(step), now) and _key(step) not in self._steps
+            key_of(step): step
+            for step in steps
+            if self._backoff.due(key_of(step), now) and key_of(step) not in self._steps
         }
         for key, step in due.items():
             stops = isinstance(step, Delete) and step.kind is Kind.POD
             self._steps.start(key, self._try(observed, step), now, stops_pod=stops)
-        slow = {key for key, step in due.items() if isinstance(step, _ON_KUBERNETES | LongStep)}
+        slow = {key for key, step in due.items() if isinstance(step, KubernetesStep | LongStep)}
         await asyncio.gather(
             self._steps.wait(due.keys() - slow, within=None),
             self._steps.wait(slow, within=ANSWER_WITHIN),
@@ -224,7 +223,7 @@ class Reconciler(ABC, Generic[Observed]):
         A missing response from etcd counts as a failure. The next reconcile observes whether the change was made.
         Raises NotLeading.
         """
-        what, outcome, since = _action(_key(step)), "failed", self.timer()
+        what, outcome, since = described(key_of(step)), "failed", self.timer()
         try:
             await self.execute(observed, step)
             outcome = "done"
@@ -234,71 +233,31 @@ class Reconciler(ABC, Generic[Observed]):
             outcome = "rejected"
             log.info("etcd rejected a step", step=what, why=step.why, error=str(error))
             block = Blocker(what, BlockReason.REJECTED_BY_ETCD, f"{step.why}: {error}")
-            self._backoff.refused(_key(step), block, self.timer(), by_etcd=True)
+            self._backoff.refused(key_of(step), block, self.timer(), by_etcd=True)
             return False
         except (Refused, AlreadyExists) as error:
             outcome = "rejected"
             log.warning("step rejected", step=what, why=step.why, error=error.message)
-            self._backoff.refused(_key(step), _block(step, error), self.timer())
+            self._backoff.refused(key_of(step), _block(step, error), self.timer())
             return False
         except (ServerFailed, Unreachable) as error:
             log.warning("step failed", step=what, why=step.why, error=error.message)
             block = Blocker(what, BlockReason.API_SERVER, error.message)
-            self._backoff.failed(_key(step), block, self.timer(), since=since, retry_after=error.retry_after)
+            self._backoff.failed(key_of(step), block, self.timer(), since=since, retry_after=error.retry_after)
             return False
         finally:
             self.metrics.steps.labels(self.namespace, self.cluster, type(step).__name__, outcome).inc()
-        self._backoff.done(_key(step))
+        self._backoff.done(key_of(step))
         log.info("step", step=what, why=step.why, outcome=outcome)
         return True
 
 
-_ALL_MEMBERS = "the data of all members"
-
-_ON_KUBERNETES = Create | Patch | Delete | CreateCA | ChangeCA | KeepCA | WriteSecret
-
-
-def _object(step: Create | Patch | Delete | CreateCA | ChangeCA | KeepCA | WriteSecret) -> ObjectReference:
-    kind = step.kind if isinstance(step, Create | Patch | Delete) else Kind.SECRET
-    return ObjectReference(kind.value.kind, step.name)
-
-
-def _key(step: Step) -> tuple[str, str]:
-    if isinstance(step, _ON_KUBERNETES):
-        changed = _object(step)
-        if isinstance(step, Patch | Delete) and step.successor is not None:
-            return "Restart", step.name
-        return type(step).__name__, f"{changed.kind} {changed.name}"
-    if isinstance(step, ChangeAuth):
-        return "Change", "etcd's users"
-    return type(step).__name__, _ALL_MEMBERS if isinstance(step, LongStep) else step.member
-
-
-_VERBS = {
-    "CreateCA": "create",
-    "ChangeCA": "write",
-    "KeepCA": "write",
-    "WriteSecret": "write",
-    "AddLearner": "add learner",
-    "MoveLeader": "transfer leadership to",
-    "Downgrade": "change the downgrade on",
-    "DisarmAlarms": "clear the alarms on",
-}
-"""How users read the steps. The others are verbs already."""
-
-
-def _action(key: tuple[str, str]) -> str:
-    """Return what the step with this key does, such as "create Service orders"."""
-    step, target = key
-    return f"{_VERBS.get(step, step.lower())} {target}"
-
-
 def _block(step: Step, error: Refused | AlreadyExists) -> Blocker:
-    action = _action(_key(step))
+    action = described(key_of(step))
     if isinstance(error, AlreadyExists):
         message = f"{error.message}: it doesn't belong to this cluster; delete it, or recreate it under another name"
         return Blocker(action, BlockReason.NAME_CONFLICT, message)
     missing = None
     if isinstance(step, Create | CreateCA) or (isinstance(step, WriteSecret) and step.target is None):
-        missing = _object(step)
+        missing = object_of(step)
     return Blocker(action, BlockReason.REJECTED_BY_KUBERNETES, error.message, missing)

@@ -12,13 +12,11 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.auth import (
     changes_for,
     client_user,
-    deleted_users,
     is_foreign,
     is_marked,
-    is_settled,
-    unnamed_users,
 )
 from etcd_operator.plan.facts.logins import has_own_secret, saved_credentials
+from etcd_operator.record.auth import AuthRecord, auth_fields
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.ownership import ROTATE
 from etcd_operator.resources.policies import policy_names
@@ -33,9 +31,6 @@ if TYPE_CHECKING:
 OTHERS_LISTED, LONGEST_NAME = 20, 100
 """Whoever may create users in etcd must not be able to fill the status."""
 
-REVOKED_KEPT = 100
-"""How many deleted users an old copy of a Secret can't bring back."""
-
 
 def policies_status(observed: Observation) -> list[str] | None:
     """Return the policies that exist or are about to. While there are any, the operator reads them."""
@@ -47,32 +42,29 @@ def policies_status(observed: Observation) -> list[str] | None:
     return sorted(observed.policies) or None
 
 
-def auth_status(observed: Observation) -> Json | None:
-    """Return `status.auth`; None if the operator manages no users. After a failed read, it is what was known."""
+def auth_status(observed: Observation, record: AuthRecord) -> Json | None:
+    """Return `status.auth` with the planner's `record`; None if the operator manages no users.
+
+    After a failed read, it has the users that were known.
+    """
     store, users, cluster = observed.auth, observed.users, observed.cluster
-    if users is None:
+    if not record.managed:
         return None
-    saved: Json = cluster.status.get("auth", {})
-    revoked = saved.get("revoked", [])
-    if not cluster.record.accepts_clients or cluster.record.rolled_back:
-        saved = {}  # it describes other data
-    if not isinstance(store, AuthStore) or isinstance(users, Unknown):
+    if not isinstance(store, AuthStore) or not isinstance(users, tuple):
+        is_same_data = cluster.record.accepts_clients and not cluster.record.rolled_back
+        saved: Json = cluster.status.get("auth", {}) if is_same_data else {}
+        known: Json = {name: saved[name] for name in ("enabled", "otherUsers") if name in saved}
         still = [_last_known(observed, entry) for entry in saved.get("users", ())]
-        return _filled({"synced": False, **saved, "users": still, "removing": [], "revoked": revoked})
-    unnamed, settled = unnamed_users(observed, store, users), is_settled(observed)
-    if cluster.spec.auth is None and not users and settled:
-        return None
+        return _filled({**known, "users": still, **auth_fields(record)})
     own = {ROOT, *(name for name in store.users if is_marked(store, name))}
     own |= set() if is_foreign(store, client_user(observed), CLIENT_ROLE) else {client_user(observed)}
+    waiting = set(map(user_of, record.removing))
     status = {
         "enabled": store.status.enabled,
-        "synced": settled or saved.get("synced", False),
-        "users": [_user(observed, store, user, waits=user.meta.name in map(user_of, unnamed)) for user in users],
-        "removing": list(unnamed),
-        "revoked": list(dict.fromkeys((*revoked, *deleted_users(observed, store, users))))[-REVOKED_KEPT:],
+        "users": [_user(observed, store, user, waits=user.meta.name in waiting) for user in users],
         "otherUsers": [name[:LONGEST_NAME] for name in sorted(store.users.keys() - own)[:OTHERS_LISTED]],
     }
-    return _filled(status)
+    return _filled(status) | auth_fields(record)
 
 
 def _filled(status: Json) -> Json:

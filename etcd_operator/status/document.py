@@ -14,9 +14,9 @@ from etcd_operator.api.cluster import WhenDeleted
 from etcd_operator.api.conditions import Phase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
-from etcd_operator.observation import Unknown
-from etcd_operator.plan.stalls import unchanged_since
+from etcd_operator.observation import Cluster, Unknown
 from etcd_operator.record import record_status
+from etcd_operator.record.choices import choices_status
 from etcd_operator.resources.names import Identity, cluster_endpoint
 from etcd_operator.resources.ownership import CLUSTER_UID, SERVING, TRUE
 from etcd_operator.resources.quantity import quantity
@@ -71,19 +71,18 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "clientSecret": identity.client_secret,
         "whenDeleted": _when_deleted(observed),
         "largestVolume": quantity(max(volumes)) if (volumes := _volumes(observed, record)) else None,
-        "pinnedImages": [pin.to_json() for pin in cluster.spec.pins] or None,
-        "sizing": cluster.spec.sizing.to_json(),
+        **choices_status(cluster.spec),
         "defaultedSettings": _defaulted_settings(observed, record),
         "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(observed)] or None,
         "certificates": certificates(observed) or None,
         "backup": backup_health(observed).to_json() or None,
-        "auth": auth_status(observed),
+        "auth": auth_status(observed, plan.auth or cluster.auth),
         "networkPolicies": policies_status(observed),
         "lastKnownRevision": of_all(memory, cluster.status) if lost or is_hibernated(observed, state) else None,
         "recovery": recovery(observed, plan, memory),
         "members": entries,
         "phase": str(phase),
-        "plan": _plan(cluster.status.get("plan", {}), plan, blocked, at=observed.at),
+        "plan": _plan(cluster, plan, blocked, at=observed.at),
         "conditions": conditions(observed, plan, state, blocked),
     }
     return {key: value for key, value in status.items() if value is not None}
@@ -196,13 +195,14 @@ def _by_quorum(observed: Observation, plan: Plan, state: Health) -> Phase:
     return Phase.RUNNING if degraded_reason(observed, plan, state) is None else Phase.DEGRADED
 
 
-def _plan(old: Json, plan: Plan, blocked: tuple[Blocker, ...], *, at: datetime) -> Json:
+def _plan(cluster: Cluster, plan: Plan, blocked: tuple[Blocker, ...], *, at: datetime) -> Json:
+    old = cluster.status.get("plan", {})
     same = old.get("action") == plan.action
     return {
         "action": str(plan.action),
         "message": plan.message,
         "since": old["since"] if same and "since" in old else timestamp(at),
-        "unchangedSince": timestamp(unchanged_since(old, plan, at)),
+        "unchangedSince": timestamp(cluster.reported.unchanged_since(plan.action, plan.message, at)),
         "blocked": [_blocker(each) for each in blocked],
     }
 

@@ -12,8 +12,8 @@ from etcd_operator.etcd import client
 from etcd_operator.format1.cluster import translated
 from etcd_operator.observation import Etcd, MemberView, Observation, Unknown
 from etcd_operator.observe import parse
-from etcd_operator.observe.pins import with_pins
-from etcd_operator.observe.sizing import with_sizing
+from etcd_operator.plan.pins import with_pins
+from etcd_operator.plan.sizing import with_sizing
 from etcd_operator.plan.state import ClusterState
 from etcd_operator.resources.names import Identity, peer_url
 from etcd_operator.resources.pod import OperatorImage
@@ -56,7 +56,7 @@ def read(kube: Kube, health: Health) -> Observation:
 
 def state_with(observed: Observation, body: Json) -> ClusterState:
     """Return the planner's state for the same moment, with `body` as the EtcdCluster."""
-    changed = translated(with_sizing(with_pins(replace(observed, cluster=parse.cluster(body)))))
+    changed = with_sizing(with_pins(translated(replace(observed, cluster=parse.cluster(body)))))
     return ClusterState(changed, OperatorImage("", "IfNotPresent", ()), bytes(16))
 
 

@@ -29,7 +29,6 @@ WIDER = (
     "tests/unit/etcd",
     "tests/unit/status",
     "tests/unit/observe/test_read_etcd.py",
-    "tests/unit/observe/test_sizing.py",
     "tests/unit/runtime/test_reconcile.py",
 )
 """The tests that run if those of the module itself don't notice a mutation."""

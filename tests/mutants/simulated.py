@@ -62,7 +62,7 @@ FAULTS = (
     ),
     Fault(
         "unowned objects with the labels of the cluster are adopted",
-        "observe/kubernetes.py",
+        "observe/objects.py",
         "(kind is Kind.CLAIM or parse.meta(body).owner == uid)",
         "True",
         "an unowned Secret orders-client with all cluster labels is in the way, then deleted",

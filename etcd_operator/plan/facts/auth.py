@@ -58,7 +58,7 @@ def unnamed_users(observed: Observation, store: AuthStore, users: tuple[User, ..
 
 def deleted_users(observed: Observation, store: AuthStore, users: tuple[User, ...]) -> tuple[str, ...]:
     """Return the users to delete now: those that the previous observation has found unnamed, too."""
-    announced = observed.cluster.status.get("auth", {}).get("removing", ())
+    announced = observed.cluster.auth.removing
     return tuple(name for name in unnamed_users(observed, store, users) if name in announced)
 
 
@@ -167,7 +167,7 @@ def keeps_clients_out(observed: Observation) -> bool:
         is_open = settings is not None and settings.enabled and not store.status.enabled
         if is_open or not isinstance(observed.users, Unknown):
             return True
-    return not observed.cluster.status.get("auth", {}).get("synced", False)
+    return not observed.cluster.auth.synced
 
 
 def auth_blockers(observed: Observation) -> Iterator[Blocker]:

@@ -67,7 +67,7 @@ def last_revision(state: ClusterState) -> int:
     observed, record = state.observed, state.record
     statuses = (view.status for name, view in observed.etcd.views.items() if name in record.all_members)
     return max(
-        int(observed.cluster.status.get("lastKnownRevision", {}).get("revision", 0)),
+        observed.cluster.reported.revision,
         0 if record.rollback is None else record.rollback.expected,
         0 if record.restore is None else record.restore.new_revision,
         *(status.revision for status in statuses if not isinstance(status, Unknown)),

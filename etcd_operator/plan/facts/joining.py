@@ -58,10 +58,7 @@ def finds_no_place(state: ClusterState, joining: str) -> bool:
     """Return whether Kubernetes has no node or volume for `joining`, or rejects its objects, as with a quota."""
     pod, claim = state.observed.pods.get(joining), state.observed.claims.get(joining)
     problems = (thing.problem for thing in (pod, claim) if thing is not None)
-    refused = any(
-        block.get("missingObject", {}).get("name") == joining
-        for block in state.observed.cluster.status.get("plan", {}).get("blocked", ())
-    )
+    refused = joining in state.observed.cluster.reported.missing_objects
     return refused or any(
         problem is not None and problem.cause in {Cause.UNSCHEDULABLE, Cause.STORAGE} for problem in problems
     )

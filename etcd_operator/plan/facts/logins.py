@@ -39,7 +39,7 @@ def saved_credentials(observed: Observation, user: User) -> Credentials:
     secret = observed.secrets.get(secret_of(user.meta.name))
     if secret is None or secret.meta.deleting or secret.meta.owner not in {None, user.meta.uid}:
         return Credentials()
-    revoked = observed.cluster.status.get("auth", {}).get("revoked", ())
+    revoked = observed.cluster.auth.revoked
     saved = Credentials.parse(user.meta.name, secret.data).without(revoked)
     if secret.meta.owner is not None:
         return saved

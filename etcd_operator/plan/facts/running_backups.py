@@ -20,7 +20,7 @@ def awaited_backup(observed: Observation, path: str) -> Backup | None:
         return None
     ours = (each for each in running if each.location in {"", store.location})
     # One with an error may never complete: a deleted cluster gives no snapshot, and has no certificates.
-    progressing = (each for each in ours if not each.message and not each.meta.deleting)
+    progressing = (each for each in ours if not each.has_problem and not each.meta.deleting)
     return next((each for each in progressing if _is_meant(observed, each, path)), None)
 
 

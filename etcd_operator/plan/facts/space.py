@@ -11,9 +11,9 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.times import duration
 from etcd_operator.etcd.client import NO_SPACE
 from etcd_operator.etcd.versions import defragmentation_defect, running_version
-from etcd_operator.maintenance_record import RoundCause
 from etcd_operator.plan.facts.window import is_open, now
 from etcd_operator.plan.model import Blocker
+from etcd_operator.record.maintenance import RoundCause
 from etcd_operator.resources import admitted
 from etcd_operator.resources.ownership import DEFRAGMENT
 from etcd_operator.resources.quantity import quantity, whole_number

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.api.restore import InPlacePhase as Phase
 from etcd_operator.etcd.errors import hex_id
-from etcd_operator.maintenance_record import Maintenance
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.check import checked
 from etcd_operator.plan.facts.credentials import unusable_cas
@@ -25,11 +24,12 @@ from etcd_operator.plan.facts.in_place import is_needless, last_revision, may_st
 from etcd_operator.plan.in_place.fence import abandoned, fence, fence_blocker, stop_unused
 from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, prepare
 from etcd_operator.plan.in_place.views import earlier_uids, new_view, old_view
-from etcd_operator.plan.model import Blocker, Delete, Plan, save
+from etcd_operator.plan.model import Awaited, Blocker, Delete, Plan, save
 from etcd_operator.plan.restore_pods import deletion
 from etcd_operator.plan.rules.objects import set_claim_owner
 from etcd_operator.plan.rules.retired import label_old_claims
 from etcd_operator.record import InPlace, MembershipRecord, PendingCleanup, Replaced
+from etcd_operator.record.maintenance import Maintenance
 from etcd_operator.resources.kinds import Kind
 
 if TYPE_CHECKING:
@@ -149,7 +149,7 @@ class _Moment:
             return self._beside_old(plan, self._progress(plan))
         if spec.paused:
             words = "paused: set paused to false to stop the members and replace their data"
-            waits = replace(plan or Plan(Action.PREPARE_RESTORE, "", self.new), message=words)
+            waits = replace(plan or Plan(Action.PREPARE_RESTORE, "", self.new), message=words, awaits=Awaited.USER)
             return self._beside_old(waits, PAUSED)
         if blocker := fence_blocker(self.state, request):
             return self.held(blocker.reason, blocker.message)

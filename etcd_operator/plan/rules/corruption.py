@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.client import CORRUPT
 from etcd_operator.etcd.quorum import quorum
-from etcd_operator.maintenance_record import HashCheck
 from etcd_operator.plan.facts.hashes import has_alarm, is_comparison_due, is_in_doubt, minority
 from etcd_operator.plan.facts.placement import can_remove, leadership_target
 from etcd_operator.plan.facts.window import now
@@ -19,6 +18,7 @@ from etcd_operator.plan.graceful_stop import stop_traffic, transfer_leadership
 from etcd_operator.plan.model import CompareHashes, DisarmAlarms, Plan, Remove, save
 from etcd_operator.plan.state import act
 from etcd_operator.record import RemovalCause
+from etcd_operator.record.maintenance import HashCheck
 
 if TYPE_CHECKING:
     from etcd_operator.observation.findings import Comparison

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.client import NO_SPACE
-from etcd_operator.maintenance_record import Round, RoundCause, Turn
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts import space
 from etcd_operator.plan.facts.hashes import awaits_comparison, is_in_doubt
@@ -21,6 +20,7 @@ from etcd_operator.plan.facts.restarts import next_restart
 from etcd_operator.plan.facts.window import is_open, now
 from etcd_operator.plan.model import Compact, DisarmAlarms, Plan, save
 from etcd_operator.plan.state import act, wait
+from etcd_operator.record.maintenance import Round, RoundCause, Turn
 from etcd_operator.resources.quantity import quantity
 
 if TYPE_CHECKING:

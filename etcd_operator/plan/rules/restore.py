@@ -36,7 +36,7 @@ from etcd_operator.plan.facts.restore import (
     wanted_pod,
 )
 from etcd_operator.plan.facts.running_backups import awaited_backup
-from etcd_operator.plan.model import Delete, DisarmAlarms, Plan, save
+from etcd_operator.plan.model import Awaited, Delete, DisarmAlarms, Plan, save
 from etcd_operator.plan.restore_pods import NODE_LOST_AFTER, deletion, is_lost, is_on_lost_node, is_silent, next_step
 from etcd_operator.plan.state import act
 from etcd_operator.record import MembershipRecord, PendingCleanup, RemovalCause, Restore, RestorePhase
@@ -80,7 +80,8 @@ def _waiting(state: ClusterState, backup: Backup, search: RestorePod | None) -> 
     """Wait for a backup. What the store has answered so far is outdated once that is complete."""
     why = f"waiting for the backup {backup.path}, which is still running: to go on without it, delete its EtcdBackup"
     step = None if search is None else deletion(state, search, f"{backup.meta.name} is still running")
-    return Plan(Action.FIND_BACKUP, why, state.record, () if step is None else (step,), requeue_after=1.0)
+    steps = () if step is None else (step,)
+    return Plan(Action.FIND_BACKUP, why, state.record, steps, requeue_after=1.0, awaits=Awaited.BACKUP)
 
 
 def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup) -> Plan:

@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd import auth
-from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.auth import pending_changes, unnamed_users
+from etcd_operator.observation import Observation, Unknown
+from etcd_operator.plan.facts.auth import deleted_users, is_settled, pending_changes, unnamed_users
 from etcd_operator.plan.model import ChangeAuth
 from etcd_operator.plan.state import act, wait
+from etcd_operator.record.auth import AuthRecord
 
 if TYPE_CHECKING:
     from etcd_operator.plan.model import Plan
@@ -17,6 +18,28 @@ if TYPE_CHECKING:
 
 CHANGES_AT_ONCE = 16
 """The reconcile waits for them, and etcd needs about 0.1 s to hash a password."""
+
+
+REVOKED_KEPT = 100
+"""How many deleted users an old copy of a Secret can't bring back."""
+
+
+def next_auth_record(observed: Observation) -> AuthRecord:
+    """Return what to save about etcd's users before the steps of this reconcile run."""
+    store, users, cluster = observed.auth, observed.users, observed.cluster
+    if users is None:
+        return AuthRecord()
+    saved = cluster.auth
+    # A new cluster has other data than the saved value describes, and so has one that was rolled back.
+    synced = saved.synced and cluster.record.accepts_clients and not cluster.record.rolled_back
+    if not isinstance(store, auth.AuthStore) or isinstance(users, Unknown):
+        return AuthRecord(managed=True, revoked=saved.revoked, synced=synced)
+    settled = is_settled(observed)
+    if cluster.spec.auth is None and not users and settled:
+        return AuthRecord()
+    revoked = tuple(dict.fromkeys((*saved.revoked, *deleted_users(observed, store, users))))[-REVOKED_KEPT:]
+    removing = unnamed_users(observed, store, users)
+    return AuthRecord(managed=True, removing=removing, revoked=revoked, synced=settled or synced)
 
 
 def sync_users(state: ClusterState) -> Plan | None:

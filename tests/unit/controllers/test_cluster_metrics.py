@@ -6,7 +6,7 @@ import pytest
 
 from etcd_operator import pki
 from etcd_operator.controllers.cluster_metrics import ClusterMetrics
-from etcd_operator.maintenance_record import Round, RoundCause
+from etcd_operator.record.maintenance import Round, RoundCause
 from tests.builders import (
     IDENTITY,
     MEMBERS,

@@ -11,7 +11,6 @@ from etcd_operator.etcd.errors import UnreachableError
 from etcd_operator.observation import KnownRevision, Unauthorized, Unknown
 from etcd_operator.observe import etcd as etcd_reader
 from etcd_operator.observe.etcd import DEADLINE, SHORT_DEADLINE
-from etcd_operator.observe.kubernetes import Objects
 from etcd_operator.resources.kinds import Kind
 from tests.builders import (
     CLUSTER_ID,
@@ -49,17 +48,7 @@ def answering(*names: str) -> FakeEtcd:
 
 async def read(etcd: FakeEtcd, observed: Observation, highest: KnownRevision | None = None) -> Etcd:
     """Ask the members of `observed`."""
-    objects = Objects(
-        observed.cluster,
-        observed.pods,
-        observed.claims,
-        observed.secrets,
-        observed.services,
-        observed.budgets,
-        observed.unowned,
-        observed.nodes,
-    )
-    return await etcd_reader.read(etcd, objects, highest)
+    return await etcd_reader.read(etcd, observed, highest)
 
 
 async def test_every_running_member_is_asked_at_the_address_of_its_pod() -> None:

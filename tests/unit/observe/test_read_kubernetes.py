@@ -19,7 +19,7 @@ from tests.unit.observe.pods import INITIALIZING, PASSED, RUNNING, pod, waiting
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
-    from etcd_operator.observe.kubernetes import Objects
+    from etcd_operator.observation import Observation
 
 MEMBER = MEMBERS[0]
 LATER = NOW + timedelta(minutes=1)
@@ -33,7 +33,7 @@ def kube() -> FakeKube:
     return kube
 
 
-async def read(kube: FakeKube) -> Objects:
+async def read(kube: FakeKube) -> Observation:
     """Read all objects a minute after they were created."""
     return await kubernetes.read(kube, Nodes(), "shop", "orders", now=LATER)
 

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from datetime import timedelta
 
-from etcd_operator.maintenance_record import HashCheck, Maintenance
+from etcd_operator.record.maintenance import HashCheck, Maintenance
 from tests.builders import MEMBERS, NOW, Stage, a_spec, an_observation, led_by, reporting, with_record, with_spec
 from tests.spec import maintenance_settings
 

@@ -5,12 +5,12 @@ from datetime import timedelta
 
 import pytest
 
-from etcd_operator.maintenance_record import HashCheck
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.observation.findings import Comparison
 from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.model import CompareHashes, Remove
 from etcd_operator.record import PendingCleanup, Removal, RemovalCause
+from etcd_operator.record.maintenance import HashCheck
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.start_options import INITIAL_CHECK
 from tests.builders import (

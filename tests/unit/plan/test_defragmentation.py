@@ -7,8 +7,8 @@ import pytest
 
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import BlockReason
-from etcd_operator.maintenance_record import Maintenance, Round, RoundCause, Turn, maintenance_status, read_maintenance
 from etcd_operator.plan.model import Compact, DisarmAlarms
+from etcd_operator.record.maintenance import Maintenance, Round, RoundCause, Turn, maintenance_status, read_maintenance
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import DEFRAGMENT
 from etcd_operator.resources.start_options import DEFRAGMENT_AT_START, INITIAL_CHECK, USUAL

@@ -7,9 +7,10 @@ import pytest
 from etcd_operator.api.user import Access
 from etcd_operator.controllers.user import UserObservation, user_status
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.rules.users import next_auth_record
 from etcd_operator.record import Rollback
 from etcd_operator.resources.users import CLIENT_ROLE, Credentials
-from etcd_operator.status.access import auth_status
+from etcd_operator.status import access
 from etcd_operator.status.health import health
 from etcd_operator.status.warnings import warnings
 from tests.builders import (
@@ -29,6 +30,10 @@ from tests.unit.plan.users import CART, CLIENT, FIRST, ROLE, SECOND, SECRET, a_s
 STABLE = an_observation(Stage.STABLE)
 USERS_SECRET = with_users().secrets[SECRET]
 REVOKED = a_store(users={SECOND.username: {ROLE}})
+
+
+def auth_status(observed):
+    return access.auth_status(observed, next_auth_record(observed))
 
 
 def status_of(observed, user=CART):

@@ -1,0 +1,34 @@
+"""Everything that one reconcile saves to the status for later ones (docs/adr/0003-record-and-status.md).
+
+Only the planner changes these values. It reads the status through this package alone.
+
+| module | fields of the status |
+| --- | --- |
+| membership, members, restore, rollback, status | `clusterID`, `membership`, `restore`, `inPlace` |
+| maintenance | `maintenance` |
+| auth | `auth.removing`, `auth.revoked`, `auth.synced` |
+| choices | `sizing`, `pinnedImages` |
+| reported | what earlier reconciles have observed or waited for |
+"""
+
+from etcd_operator.record.members import PendingCleanup, Removal, RemovalCause, VolumeCheck
+from etcd_operator.record.membership import InPlace, MembershipRecord
+from etcd_operator.record.restore import Replaced, Restore, RestorePhase, SourceVolume
+from etcd_operator.record.rollback import Rollback
+from etcd_operator.record.status import read_record, record_status
+
+__all__ = [
+    "InPlace",
+    "MembershipRecord",
+    "PendingCleanup",
+    "Removal",
+    "RemovalCause",
+    "Replaced",
+    "Restore",
+    "RestorePhase",
+    "Rollback",
+    "SourceVolume",
+    "VolumeCheck",
+    "read_record",
+    "record_status",
+]

@@ -1,0 +1,27 @@
+"""What the operator has chosen where the spec is silent. Pods are built from it, so it is kept with the parsed spec."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.pin import Pin
+from etcd_operator.api.sizing import Sizing
+
+if TYPE_CHECKING:
+    from collections.abc import Container
+
+    from etcd_operator.api.cluster import ClusterSpec, Json
+
+
+def with_saved_choices(spec: ClusterSpec, status: Json, versions: Container[str]) -> ClusterSpec:
+    """Return `spec` with the saved sizing, and with the saved images of those other `versions` that are in use."""
+    saved = (Pin.parse(each["version"], each) for each in status.get("pinnedImages", ()))
+    earlier = (pin for pin in saved if pin.version in versions and pin.version != spec.version)
+    return replace(spec, sizing=Sizing.parse(status.get("sizing", {})), pins=(*earlier, *spec.pins))
+
+
+def choices_status(spec: ClusterSpec) -> Json:
+    """Return the fields of the status in which the choices of `spec` are saved."""
+    pins = {"pinnedImages": [pin.to_json() for pin in spec.pins]} if spec.pins else {}
+    return {**pins, "sizing": spec.sizing.to_json()}

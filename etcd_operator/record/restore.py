@@ -1,0 +1,117 @@
+"""The source from which a cluster is restored, and the clusters that restores have replaced."""
+
+from __future__ import annotations
+
+from dataclasses import astuple, dataclass
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from etcd_operator.api.cluster import Json
+
+_VOLUME_FIELDS = ("claimName", "term", "index", "sizeBytes", "majority")
+
+
+class RestorePhase(StrEnum):
+    """How far a restore has come. Clients can connect only once it is complete."""
+
+    RESTORING = "Restoring"
+    JOINING = "Joining"
+    COMPLETE = "Complete"
+
+
+@dataclass(frozen=True, slots=True)
+class SourceVolume:
+    """The claim from which a cluster is restored, with the end of its log, and the bytes that a copy needs.
+
+    `majority` is whether it was the best log among a majority of the voters, so that it has every acknowledged write.
+    """
+
+    claim: str
+    term: int
+    index: int
+    size: int
+    majority: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Restore:
+    """The backup from which the cluster is restored, and how far that is.
+
+    `path` is the exact backup in the EtcdBackupStore `store_name`, which was chosen for `requested_path`. `revision` is
+    the newest one in the backup, and `new_revision` the one with which the restored cluster begins. `size` is that of
+    the database in bytes. `missing_user` is the user of the client certificate, if the restored etcd doesn't have it.
+    `copies` are earlier first members whose volumes have the data, too. They are kept until the restore is complete.
+
+    If the source is a `volume`, there is no store. `source_cluster_id` is the cluster that had the data, if known, and
+    `authentication` whether it is enabled in the data.
+    """
+
+    store_name: str
+    requested_path: str
+    path: str
+    created_at: str
+    size: int
+    revision: int
+    new_revision: int
+    phase: RestorePhase = RestorePhase.RESTORING
+    missing_user: str = ""
+    copies: tuple[str, ...] = ()
+    volume: SourceVolume | None = None
+    source_cluster_id: str = ""
+    authentication: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Replaced:
+    """A cluster that the EtcdRestore `restore_uid` has replaced, with its version and its last known revision."""
+
+    cluster_id: int
+    restore_uid: str
+    version: str
+    last_revision: int
+
+
+def read_restore(saved: Json, *, complete: bool) -> Restore:
+    """Return the saved restore. If clients can connect, it is `complete`, even if someone has saved an old phase."""
+    volume = saved.get("volume")
+    return Restore(
+        store_name=saved["storeName"],
+        requested_path=saved["requestedPath"],
+        path=saved["path"],
+        created_at=saved["createdAt"],
+        size=saved["sizeBytes"],
+        revision=saved["revision"],
+        new_revision=saved["newRevision"],
+        phase=RestorePhase.COMPLETE if complete else RestorePhase(saved["phase"]),
+        missing_user=saved.get("missingUser", ""),
+        copies=tuple(saved.get("copies", ())),
+        volume=volume and SourceVolume(*(volume[name] for name in _VOLUME_FIELDS)),
+        source_cluster_id=saved.get("sourceClusterID", ""),
+        authentication=saved.get("authentication", False),
+    )
+
+
+def restore_status(restore: Restore) -> Json:
+    """Return `restore` as `status.restore`."""
+    fields: Json = {
+        "storeName": restore.store_name,
+        "requestedPath": restore.requested_path,
+        "path": restore.path,
+        "createdAt": restore.created_at,
+        "sizeBytes": restore.size,
+        "revision": restore.revision,
+        "newRevision": restore.new_revision,
+        "phase": str(restore.phase),
+    }
+    if restore.missing_user:
+        fields["missingUser"] = restore.missing_user
+    if restore.copies:
+        fields["copies"] = list(restore.copies)
+    if restore.volume is not None:
+        fields["volume"] = dict(zip(_VOLUME_FIELDS, astuple(restore.volume), strict=True))
+    if restore.source_cluster_id:
+        fields["sourceClusterID"] = restore.source_cluster_id
+    if restore.authentication:
+        fields["authentication"] = True
+    return fields
