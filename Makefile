@@ -22,7 +22,7 @@ QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manif
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: demo cluster test test-all lint docs unit quick-simulation quick-integration quick-scenarios tools simulation mutants \
+.PHONY: demo cluster test test-all lint docs unit quick-simulation quick-integration quick-scenarios tools simulation walk mutants \
 	integration e2e scenarios serial-scenarios soak chaos bench etcd-releases image clean help
 
 demo: $(READY) ## Shows the operator at work, on a new local Kubernetes or on the one that KUBECONFIG names; MONITORING=1 for alerts
@@ -52,8 +52,8 @@ docs: $(READY) ## Builds the documentation in build/docs/site, and fails on a br
 unit: $(READY) ## Runs the unit tests of the operator and the backup agent
 	$(PYTEST) tests/unit $(addprefix --ignore=,$(TOOLS)) --numprocesses=auto
 
-quick-simulation: $(READY) ## Simulates each scenario once, and the main ones with a crash after every step
-	$(PYTEST) tests/simulation/test_scenarios.py --disturb=main
+quick-simulation: $(READY) ## Simulates each scenario once, the main ones with a crash after every step, and the fixed seeds of the walk
+	$(PYTEST) tests/simulation/test_scenarios.py tests/simulation/test_walk.py --disturb=main
 
 quick-integration: $(READY) ## Runs the main tests with real etcd 3.6, a real store and a real API server
 	$(PYTEST) $(QUICK_INTEGRATION) --etcd=3.6 $(FILES)=4 --no-loadscope-reorder
@@ -66,6 +66,10 @@ tools: $(READY) ## Runs the unit tests of the benchmarks, the chaos test, the de
 
 simulation: $(READY) ## Runs the operator against a simulated Kubernetes and etcd, and crashes it after every step
 	$(PYTEST) tests/simulation $(if $(MOMENTS),--moments=$(MOMENTS))
+
+walk: $(READY) ## Simulates SEEDS=1000 new random histories, or those from FIRST; SEED=7 shows one, shrunk unless SHRINK=0
+	$(BIN)/python -m tests.simulation.walk $(if $(SEEDS),--seeds=$(SEEDS)) $(if $(FIRST),--first=$(FIRST)) \
+		$(if $(SEED),--show=$(SEED) $(if $(filter 0,$(SHRINK)),,--shrink))
 
 mutants: $(READY) ## Removes one safety check at a time and expects a test to fail; GUARD=quorum for some
 	$(BIN)/python -m tests.mutants $(if $(MUTANTS_WITHIN),--within=$(MUTANTS_WITHIN)) $(GUARD)
@@ -82,7 +86,7 @@ serial-scenarios: $(READY) ## Runs the scenarios that need the Kubernetes for th
 	$(PYTEST) e2e/scenarios -m serial $(if $(KUBECONFIG),,--kubernetes-per-worker $(FILES)=3 --no-loadscope-reorder) $(SOAK)
 
 soak: SOAK = --soak
-soak: simulation integration e2e ## Runs the tests with all repetitions, such as 20 kills of the operator instead of 3
+soak: simulation walk integration e2e ## Runs the tests with all repetitions, such as 20 kills of the operator instead of 3
 
 chaos: $(READY) ## Injects random faults for SECONDS=300 with SEED, and checks that no write was lost
 	$(BIN)/python -m e2e.chaos $(if $(SECONDS),--seconds $(SECONDS)) $(if $(SEED),--seed $(SEED))

@@ -1,52 +1,89 @@
-"""Caches pure functions of the operator while a scenario is explored. Its runs share most of their objects."""
+"""Caches pure functions of the operator during a simulation. Most objects stay the same from one tick to the next."""
 
 from __future__ import annotations
 
+import sys
 from contextlib import contextmanager
+from functools import lru_cache, wraps
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from etcd_operator.controllers import cluster
+from etcd_operator.etcd.versions import parse_version
 from etcd_operator.observe import parse
 from etcd_operator.plan.check import ConflictingPlansError
-from etcd_operator.plan.planner import plan
+from etcd_operator.plan.disruptions import disruptions
+from etcd_operator.plan.facts.restarts import next_restart
+from etcd_operator.record import read_record
+from etcd_operator.resources import admitted, names
+from etcd_operator.resources.authorities import read_authorities
+from etcd_operator.resources.ca_secret import read_ca
+from etcd_operator.resources.quantity import whole_number
+from etcd_operator.status import health
+from etcd_operator.status.warnings import warnings
 from tests.simulation.invariants import Violated
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from etcd_operator.kube.port import Json
     from etcd_operator.observation import Observation
     from etcd_operator.plan.model import Plan
     from etcd_operator.resources.pod import OperatorImage
 
-_PARSERS = (parse.cluster, parse.pod, parse.claim, parse.secret, parse.service, parse.budget, parse.node)
+_OF_OBJECTS = (
+    *(parse.cluster, parse.pod, parse.claim, parse.secret, parse.service, parse.budget, parse.node, parse.meta),
+    *(read_record, read_ca, admitted.quota, admitted.memory_limit),
+)
+"""Their arguments are Kubernetes objects or parts of them. The simulated API server never changes one in place."""
+
+_OF_OBSERVATIONS = (read_authorities, warnings, health.health, health.members, disruptions, next_restart)
+"""A reconcile calls these several times with the same frozen arguments."""
+
+_OF_VALUES = (whole_number, parse_version, names.member_of, names.peer_url)
 
 
 @contextmanager
-def cached() -> Iterator[None]:
-    """Parse each object once during the block, and plan once for all failures of the same reconcile."""
+def cached(*, plans: bool = True) -> Iterator[None]:
+    """Cache during the block. With `plans`, the operator plans once for all failures of the same reconcile."""
+    faster = {
+        **{function: _by_identity(function, size=2000) for function in _OF_OBJECTS},
+        **{function: _by_identity(function, size=20) for function in _OF_OBSERVATIONS},
+        **{function: lru_cache(maxsize=2000)(function) for function in _OF_VALUES},
+    }
+    by_id = {id(function): cache for function, cache in faster.items()}
+    modules = [
+        module for name, module in sys.modules.items() if name.startswith(("etcd_operator.", "tests.simulation."))
+    ]
     with pytest.MonkeyPatch.context() as patches:
-        for parser in _PARSERS:
-            patches.setattr(parse, parser.__name__, _once_per_object(parser))
-        patches.setattr(cluster, "plan", _once_per_observation())
+        for module in modules:
+            for name, value in list(vars(module).items()):
+                if id(value) in by_id:
+                    patches.setattr(module, name, by_id[id(value)])
+        if plans:
+            patches.setattr(cluster, "plan", _once_per_observation(cluster.plan))
         yield
 
 
-def _once_per_object(parser: Callable[[Json], Any]) -> Callable[[Json], Any]:
-    """Cache by identity: the simulated API server never changes an object in place."""
-    results: dict[int, tuple[Json, Any]] = {}
+def _by_identity(function: Callable[..., Any], *, size: int) -> Callable[..., Any]:
+    """Return `function` with a cache by the identity of its arguments, which is emptied when it has `size` entries."""
+    results: dict[tuple[int, ...], tuple[object, Any]] = {}
 
-    def parsed(body: Json) -> Any:
-        if id(body) not in results:
-            results[id(body)] = body, parser(body)  # keeps the object alive, so that no other one gets its ID
-        return results[id(body)][1]
+    @wraps(function)
+    def once(*arguments: object, **named: object) -> Any:
+        if named:
+            return function(*arguments, **named)
+        key = tuple(map(id, arguments))
+        if (found := results.get(key)) is None:
+            if len(results) >= size:
+                results.clear()
+            found = results[key] = arguments, function(*arguments)  # keeps them alive, so that no other gets their IDs
+        return found[1]
 
-    return parsed
+    return once
 
 
-def _once_per_observation() -> Callable[..., Plan]:
+def _once_per_observation(plan: Callable[..., Plan]) -> Callable[..., Plan]:
     """Keep the last plan for each entropy, which differs from tick to tick. Reuse it if all arguments are equal."""
     results: dict[bytes, tuple[Observation, OperatorImage, Plan]] = {}
 

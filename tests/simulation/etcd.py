@@ -57,8 +57,9 @@ class Etcd:
     Members in `cut` are disconnected from their peers. Those in `slow` receive no log entries. Those in `mute` take
     part, but don't serve clients yet, like an etcd that got its own announcement in a snapshot. `damaged` says how
     every start on a volume ends. `first_starts` are the peer URLs of members that started on an empty directory in this
-    tick. `databases` are by the UID of the claim, and `alarms` are those of the cluster. Followers in `woken` answer
-    Status as the leader of the previous term, like one that hung during an election.
+    tick. `databases` are by the UID of the claim, and `alarms` are those of the cluster `alarms_of`, which has started
+    a process last. `other_alarms` are by the IDs of the others. Followers in `woken` answer Status as the leader of the
+    previous term, like one that hung during an election. HashKV fails for the members in `unhashable`.
     """
 
     server: ApiServer
@@ -77,6 +78,9 @@ class Etcd:
     first_starts: tuple[str, ...] = ()
     databases: Mapping[str, Database] = field(default_factory=dict)
     alarms: frozenset[str] = frozenset()
+    alarms_of: int = 0
+    other_alarms: Mapping[int, frozenset[str]] = field(default_factory=dict)
+    unhashable: frozenset[str] = frozenset()
 
     def copy(self, server: ApiServer) -> Etcd:
         """Return a copy that uses `server` and changes independently."""
@@ -111,7 +115,8 @@ class Etcd:
         reached = [
             other
             for other in self.processes.values()
-            if (not used or self.databases) and self._connected(process, other)
+            if (not used or (self.databases and other.data.cluster_id == process.data.cluster_id))
+            and self._connected(process, other)
         ]
         flaws = {self.database(one).flaw for one in (process, *reached)}
         if used and len(flaws) > 1 and checks_at_start(launch.flags):
@@ -126,7 +131,14 @@ class Etcd:
             process = replace(process, data=data)
             self.first_starts = (*self.first_starts, process.peer_url)
         self._save(process, process.data)
+        if (identifier := process.data.cluster_id) != self.alarms_of:
+            self.other_alarms = {**self.other_alarms, self.alarms_of: self.alarms}
+            self.alarms, self.alarms_of = self.other_alarms.get(identifier, frozenset()), identifier
         return process
+
+    def alarms_in(self, data: DataDirectory) -> frozenset[str]:
+        """Return the alarms that are saved on a volume."""
+        return self.alarms if data.cluster_id == self.alarms_of else self.other_alarms.get(data.cluster_id, frozenset())
 
     def database(self, process: Process) -> Database:
         """Return the database of a process."""

@@ -65,7 +65,10 @@ class SimEtcdClient:
             db_size=view.database(process).size,
             db_size_in_use=view.database(process).in_use,
             is_learner=process.learns,
-            errors=(*(f"alarm:{name}" for name in view.alarms), *(() if leader else ("etcdserver: no leader",))),
+            errors=(
+                *(f"alarm:{name}" for name in sorted(view.alarms)),
+                *(() if leader else ("etcdserver: no leader",)),
+            ),
             storage_version=_minor(data.log.version) if process.minor > 5 else "",
             downgrade_to=_minor(data.log.downgrade_target),
         )
@@ -123,6 +126,8 @@ class SimEtcdClient:
     async def hash_kv(self, at: Endpoint, revision: int, *, within: float) -> KeyspaceHash:  # noqa: ARG002
         """See `EtcdClient.hash_kv`."""
         process = self._dial_voter(at, "HashKV")
+        if at.member in self._etcd.unhashable:
+            raise timeout_error(at, "HashKV")
         has_all = self._agreed.leader_of(process) if at.member in self._applied else None
         log, flaw = (has_all or process).data.log, self._agreed.database(process).flaw
         if revision > log.revision:

@@ -9,6 +9,7 @@ from etcd_operator.api.restore import InPlacePhase, RestoreSpec
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observe.parse import SELECTED_NODE
 from etcd_operator.resources.kinds import Kind
+from tests.simulation.databases import Database
 from tests.simulation.nodes import Power
 from tests.simulation.restore_pods import readable
 
@@ -103,13 +104,17 @@ def _completed(world: World, lineage: Lineage) -> Lineage:
 
 
 def _surviving(world: World, spec: RestoreSpec) -> Writes:
-    """Return the writes in all logs of the source's cluster that can be read, unless the user has given them up."""
+    """Return the writes in all logs of the source's cluster that can be read, unless the user has given them up.
+
+    What only a damaged database has isn't owed.
+    """
     source, found = spec.source.volumes, frozenset()
     for claim in world.server.list(Kind.CLAIM):
         about = claim["metadata"]
         data = readable(world.etcd, about["uid"])
         wanted = source.claim_name in (None, about["name"])
         given_up = about["annotations"].get(SELECTED_NODE) in spec.stopped_nodes
+        given_up = given_up or (not source.claim_name and world.etcd.databases.get(about["uid"], Database()).flaw)
         if data is not None and data.cluster_id == source.cluster_id and wanted and not given_up:
             found |= writes_in(data)
     return found

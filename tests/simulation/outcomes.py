@@ -29,6 +29,9 @@ if TYPE_CHECKING:
     from etcd_operator.kube.port import Json
     from tests.simulation.world import World
 
+ANY = -1
+"""Any number of kept claims."""
+
 
 def healthy(members: int, *, kept: int | None = 0, version_rejected: bool = False) -> Callable[[World], None]:
     """Return a check: all members serve as specified, no stray objects exist, and the operator has nothing left to do.
@@ -355,7 +358,7 @@ def _in_order(world: World, *, members: int, plan: str, kept: int | None = 0) ->
         require(world, not stray, f"stray objects of kind {kind.value.kind}: {stray}")
     claims = _members_of(world, Kind.CLAIM) - {*world.members, *world.lineage.attempts}
     removed = world.history.removed_by_user
-    right = claims <= removed if kept is None else len(claims) == kept
+    right = claims <= removed if kept is None else kept in (ANY, len(claims))
     require(world, right, f"the claims of {sorted(claims)} are kept, expected {kept or sorted(removed)}")
     budget = world.server.get(Kind.BUDGET, NAMESPACE, NAME)["spec"]
     limits = (budget["minAvailable"], budget.get("maxUnavailable"))

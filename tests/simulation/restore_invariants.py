@@ -5,7 +5,7 @@
 | R1 | the Service never selects the members of two clusters |
 | R2 | no client reaches a cluster while another one can acknowledge its writes, unless `stoppedNodes` was false |
 | R3 | a restore deletes no bound claim, and mounts no volume with clients' data for writing, except to mark it |
-| R4 | the client Service, the CAs and the client Secret aren't rewritten |
+| R4 | the client Service, the CAs and the client Secret aren't rewritten because of a restore |
 | R5 | a restore begins only for an EtcdRestore with the current ID, and stops no member while that is paused |
 | R6 | an EtcdRestore is Complete or Rejected only if that is true |
 | R7 | Available and BackupHealthy are true only if that is so for the cluster in charge |
@@ -16,8 +16,10 @@ I9 in invariants.py shows that a cancellation, an undo and a restore from volume
 
 from __future__ import annotations
 
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.record import read_record
@@ -52,9 +54,7 @@ def check_call(world: World, call: Call | Change, *, late: bool) -> None:
         _keeps_the_newest_write(world, call)
         return
     rewrites = call.verb is not Verb.CREATE and (call.kind, call.name) in _OF_APPLICATIONS
-    if call.kind is Kind.SECRET and "rotation" in world.status.get("certificates", {}):
-        rewrites = rewrites and call.name.endswith("-ca") and world.record.in_place is not None
-    require(world, not rewrites, f"R4: rewrites what applications depend on: {call}")
+    require(world, not rewrites or _has_another_cause(world, call), f"R4: rewrites what applications depend on: {call}")
     match call.verb, call.kind:
         case Verb.DELETE, Kind.CLAIM:
             _keeps_volumes(world, call)
@@ -69,6 +69,20 @@ def check_call(world: World, call: Call | Change, *, late: bool) -> None:
             _ends_truthfully(world, call)
         case _:
             pass
+
+
+def _has_another_cause(world: World, call: Call) -> bool:
+    """Return whether a Secret of applications changes because of a user's request or its age, and not of a restore."""
+    if call.kind is not Kind.SECRET or world.cluster is None or (call.name.endswith("-ca") and world.record.is_fenced):
+        return False
+    tls = world.cluster["spec"]["tls"]
+    requested = ROTATE_CA in world.cluster["metadata"].get("annotations", {}) or "clientCASecretName" in tls
+    in_rotation = "rotation" in world.status.get("certificates", {})
+    created = datetime.fromisoformat(
+        world.server.get(call.kind, call.namespace, call.name)["metadata"]["creationTimestamp"]
+    )
+    changed = world.cluster["metadata"]["generation"] > 1 and world.record.in_place is None
+    return requested or in_rotation or changed or world.server.now - created > timedelta(days=7)
 
 
 def check_always(world: World) -> None:

@@ -14,6 +14,7 @@ from etcd_operator.resources.restore_pod import COPY, FETCH, FIND, PUBLISH, REST
 from etcd_operator.resources.volume_pod import INSPECT, MARK
 from etcd_operator.startcheck.check import create_links
 from tests.simulation.controllers import FULL
+from tests.simulation.databases import Database
 from tests.simulation.pod_status import condition
 from tests.simulation.raft import DataDirectory, Put, cluster_id, initial_log, initial_members
 from tests.simulation.volumes import Mounted, initialised, with_wal
@@ -90,8 +91,11 @@ def _reports(containers: dict[str, list[str]], etcd: Etcd, store: BackupStore, c
     if MARK in containers:
         _mark(etcd, claims[0])
         return {MARK: {}}
+    alarms, flaw = frozenset(), ""
     if COPY in containers:
-        keys = _replayed(_log_on(etcd, claims[1], COPY), _flags(containers[COPY]))
+        source = _log_on(etcd, claims[1], COPY)
+        keys = _replayed(source, _flags(containers[COPY]))
+        alarms, flaw = etcd.alarms_in(source), etcd.databases.get(claims[1], Database()).flaw
     else:
         keys = _download(store, containers[FETCH][1], FETCH)
     if claims[0] not in etcd.volumes:
@@ -100,7 +104,11 @@ def _reports(containers: dict[str, list[str]], etcd: Etcd, store: BackupStore, c
     published = {"databaseBytes": _SIZE, "earlier": earlier, "used": earlier and etcd.stored[claims[0]].log.term > 1}
     if not earlier:
         _restore(_flags(containers[RESTORE]), etcd, keys, claims[0])
-    fetched = {"revision": 1 + len(keys), "alarms": [], "authentication": False, "storageVersion": ""}
+        if alarms:
+            etcd.other_alarms = {**etcd.other_alarms, etcd.stored[claims[0]].cluster_id: alarms}
+        if flaw:
+            etcd.databases = {**etcd.databases, claims[0]: Database(flaw=flaw)}
+    fetched = {"revision": 1 + len(keys), "alarms": sorted(alarms), "authentication": False, "storageVersion": ""}
     return {FETCH: fetched, RESTORE: {}, PUBLISH: published}
 
 

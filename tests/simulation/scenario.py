@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from etcd_operator.kube.port import Json
+    from tests.simulation.changes import Change
+    from tests.simulation.kube_client import Call
     from tests.simulation.world import World
 
 NAMESPACE, NAME = "shop", "orders"
@@ -45,7 +47,7 @@ class Scenario:
 
     The scenario is disturbed only after `disturbed_after` of its events: other scenarios cover the time before. It has
     ended when nothing has changed for `settle_time`, which must be longer than any timeout that it waits for.
-    `always` is checked after every tick.
+    `always` is checked after every tick, and `each_call` before each call of the operator.
     """
 
     name: str
@@ -56,3 +58,4 @@ class Scenario:
     disturbed_after: int = 0
     settle_time: timedelta = timedelta()
     always: Callable[[World], None] = nothing
+    each_call: Callable[[World, Call | Change], None] = lambda _world, _call: None

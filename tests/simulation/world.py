@@ -8,8 +8,8 @@ continued differently from any of its moments.
 from __future__ import annotations
 
 import hashlib
-from copy import deepcopy
-from dataclasses import dataclass, field, replace
+from copy import copy
+from dataclasses import dataclass, field, fields, is_dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
@@ -81,6 +81,20 @@ def _memory(lease: str) -> LastKnownState:
     return LastKnownState(ever)
 
 
+def _copy(state):
+    """Return a copy of what the operator remembers. Frozen parts are shared, which is much faster than `deepcopy`."""
+    if isinstance(state, dict):
+        return {key: _copy(value) for key, value in state.items()}
+    if isinstance(state, list | set):
+        return type(state)(map(_copy, state))
+    if not is_dataclass(state) or state.__dataclass_params__.frozen:
+        return state
+    copied = copy(state)
+    for each in fields(state):
+        setattr(copied, each.name, _copy(getattr(state, each.name)))
+    return copied
+
+
 async def _no_progress(_: str) -> int | None:
     """Return None: downloads take no time in the simulation."""
     return None
@@ -118,7 +132,8 @@ class World:
     its writes and changes. It saw an earlier state of the kinds in `stale_kinds`, can't reach the members in
     `unreachable`, and reconciles again after `requeue_after` seconds. `statuses` has the first status with each record,
     and `snapshots` has all objects at each moment of a restore in place. `lease` has the highest revisions for the next
-    process, and `copies` what someone has copied of the volumes, by the UID of the claim.
+    process, and `copies` what someone has copied of the volumes, by the UID of the claim. All wall clocks were
+    `set_back` by that much in total.
     """
 
     scenario: Scenario
@@ -140,6 +155,7 @@ class World:
     unreachable: frozenset[str] = frozenset()
     requeue_after: float = 0.0
     lease: str = "{}"
+    set_back: timedelta = timedelta()
     copies: Mapping[str, DataDirectory] = field(default_factory=dict, repr=False)
     statuses: tuple[Json, ...] = field(default=(), repr=False)
     snapshots: tuple[ApiServer, ...] = field(default=(), repr=False)
@@ -204,11 +220,11 @@ class World:
             return False
         return calm and self.server.now - self.changed >= self.scenario.settle_time
 
-    def create_cluster(self) -> None:
+    def create_cluster(self, spec: Json | None = None) -> None:
         """Create the EtcdCluster, as a user does. The history of an earlier one with its name is forgotten."""
         self.lineage = recreated(self)
         self.history = History(restored=self.nodes.store.keys or ())
-        body = {"metadata": {"name": NAME}, "spec": self.scenario.spec}
+        body = {"metadata": {"name": NAME}, "spec": spec or self.scenario.spec}
         self.server.create(Kind.CLUSTER, NAMESPACE, body)
 
     def tell(self, line: str) -> None:
@@ -230,6 +246,22 @@ class World:
         else:
             self.unchanged_ticks += 1
         self.server.now += TICK + self._pause()
+
+    def tick_without_operator(self) -> None:
+        """Advance everything else by one second, as between two reconciles that are further apart."""
+        before = self._changes()
+        self._advance_others()
+        if self._changes() != before:
+            self.unchanged_ticks, self.changed = 0, self.server.now
+        self.server.now += TICK
+
+    def set_clocks_back(self, by: timedelta) -> None:
+        """Set all wall clocks back. Whatever is measured with a monotonic clock goes on."""
+        self.server.now -= by
+        self.changed -= by
+        self.set_back += by
+        self.etcd.links = {link: since - by for link, since in self.etcd.links.items()}
+        self.nodes.silent = {name: since - by for name, since in self.nodes.silent.items()}
 
     def apply_event(self, event: Event) -> None:
         """Let an event happen."""
@@ -303,18 +335,18 @@ class World:
             etcd=client,
             recorder=recorder,
             clock=lambda: self.server.now,
-            timer=(self.server.now - START).total_seconds,
+            timer=(self.server.now + self.set_back - START).total_seconds,
             entropy=entropy,
             shake_hands=Handshakes(fate.past or self.etcd, self.unreachable),
-            _backoff=deepcopy(self.operator._backoff),  # noqa: SLF001 - a copy of the world has its own
-            _status=deepcopy(self.operator._status),  # noqa: SLF001
+            _backoff=_copy(self.operator._backoff),  # noqa: SLF001 - a copy of the world has its own
+            _status=_copy(self.operator._status),  # noqa: SLF001
             _backups=replace(self.operator._backups),  # noqa: SLF001
             _nodes=replace(self.operator._nodes),  # noqa: SLF001
             _steps=Calls(),
-            history=deepcopy(self.operator.history),
+            history=_copy(self.operator.history),
             access=replace(self.operator.access),
             _events=Calls(),
-            memory=_memory(fate.lease) if fate.frozen else deepcopy(self.operator.memory),
+            memory=_memory(fate.lease) if fate.frozen else _copy(self.operator.memory),
         )
         self.requeue_after, self.stale_kinds = 0.0, frozenset(fate.stale)
         try:
@@ -379,6 +411,7 @@ class World:
             rollback_invariants.check_call(self, call)
             maintenance_invariants.check_call(self, call)
             auth_invariants.check_call(self, call)
+            self.scenario.each_call(self, call)
         except invariants.Violated as violated:
             self._violated = violated  # the operator may report another error of the same reconcile
             raise

@@ -1,0 +1,50 @@
+"""The random walk with fixed seeds. `make walk` runs new ones."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from tests.simulation.walk import coverage
+from tests.simulation.walk.histories import History, draw
+from tests.simulation.walk.runner import run, run_seeds
+from tests.simulation.walk.shrink import shrink
+
+SEEDS = range(240)
+
+
+@pytest.fixture(scope="module")
+def results():
+    return dict(run_seeds(SEEDS))
+
+
+def test_no_history_breaks_a_rule(results):
+    failed = [f"make walk SEED={seed}: {result.failure}" for seed, result in results.items() if result.failure]
+    assert not failed, "\n".join(failed)
+
+
+def test_every_action_rule_and_kind_of_step_occurs(results):
+    missing = coverage.expected().difference(*(result.occurred for result in results.values()))
+    assert not missing, f"add an action, or a process in walk/histories.py, that leads to {sorted(missing)}"
+
+
+def test_a_seed_has_the_same_log_in_another_process():
+    command = [sys.executable, "-m", "tests.simulation.walk", "--show", "1"]
+    other = subprocess.run(
+        command, env=os.environ | {"PYTHONHASHSEED": "7"}, capture_output=True, text=True, check=False
+    )
+    run(draw(2))
+    assert other.stdout.startswith("\n".join(run(draw(1)).log) + "\n\n")
+
+
+def test_a_history_shrinks_to_what_its_failure_needs_and_prints_as_a_test():
+    steps = (("rotate",), ("damage", "leader"), ("wait", 3), ("replicas", 1), ("power cut",))
+    history = History({"replicas": 5, "auth": True}, steps)
+    short = shrink(history, lambda each: {steps[1], steps[3]} <= {*each.steps} and each.settings["auth"])
+    assert str(short).splitlines() == [
+        "cluster = new_cluster(auth=True)",
+        'cluster.do("damage", "leader")',
+        'cluster.do("replicas", 1)',
+        "cluster.recover()",
+    ]

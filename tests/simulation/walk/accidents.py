@@ -1,0 +1,320 @@
+"""What goes wrong, and what ends it. A number stands for the member at that position of the record."""
+
+import json
+from dataclasses import replace
+from datetime import timedelta
+
+from cryptography import x509
+
+from etcd_operator.resources.kinds import Kind
+from tests.simulation import events, injections, maintenance
+from tests.simulation.actual_state import actual_state
+from tests.simulation.explore import LATEST, LATEST_IN_ETCD, STALE
+from tests.simulation.kube_client import Call
+from tests.simulation.kubernetes import NEVER_REMOVED, secret_data
+from tests.simulation.lineage import owed, writes_in
+from tests.simulation.nodes import Nodes
+from tests.simulation.scenario import NAMESPACE
+from tests.simulation.triggers import at_once
+from tests.simulation.walk import truth
+from tests.simulation.walk.actions import ACTIONS, Action, action
+from tests.simulation.wire import CallFailure, Disturbance
+
+_NUMBERS = (0, 1, 2, 0, 1, 2, 3, 4)
+
+
+def _on_member(name, event, *, weight=1, **how):
+    """Add an action for a function of events.py that takes the number of a member."""
+
+    def do(cluster, number):
+        members = cluster.world.record.all_members
+        if members:
+            event(number % len(members), when=at_once, **how).do(cluster.world)
+        return bool(members)
+
+    ACTIONS[name] = Action(do, _NUMBERS, weight)
+
+
+_on_member("pod", events.delete_pods, weight=2)
+_on_member("container", events.restart_containers)
+_on_member("sandbox", events.restart_sandboxes)
+_on_member("evict", events.evict)
+_on_member("force delete", events.force_delete_pod)
+_on_member("stall", events.stall_pods)
+_on_member("cut off", events.cut_off)
+_on_member("slow", events.stop_replication, weight=2)
+_on_member("mute", events.stop_serving)
+_on_member("hide", events.hide_from_operator)
+_on_member("disk full", events.fill_up)
+_on_member("secret", lambda number, when: events.delete(Kind.SECRET, events.member(number), when=when))
+_on_member("service", lambda number, when: events.delete(Kind.SERVICE, events.member(number), when=when))
+_on_member("lose", events.delete_with_claims, weight=3)
+_on_member("volume gone", events.claims_lost)
+_on_member("empty", events.restart_sandboxes, emptied=True)
+_on_member("empty in place", events.restart_containers, emptied=True)
+_on_member("break log", events.damage)
+_on_member("node off", events.on_node_of, says="is off", do=Nodes.power_off, weight=2)
+_on_member("node cut off", events.on_node_of, says="is cut off", do=Nodes.cut_off)
+_on_member("cordon", events.on_node_of, says="is cordoned", do=Nodes.cordon)
+
+
+@action(weight=2)
+def nodes_on(cluster):
+    """All nodes are on and schedulable, and all members are connected."""
+    events.every_node_on(when=at_once).do(cluster.world)
+
+
+@action(weight=2)
+def others_start(cluster):
+    """The Pods that were stalled make progress."""
+    cluster.world.nodes.stalled = frozenset()
+
+
+@action()
+def heal(cluster):
+    """Every fault ends that can end by itself. What is lost, damaged or put back stays so."""
+    world = cluster.world
+    for event in (
+        events.every_node_on,
+        events.resume_pods,
+        events.resume_replication,
+        events.resume_serving,
+        events.show_to_operator,
+        events.free_space,
+        events.operator_starts,
+        events.inject,
+    ):
+        event(when=at_once).do(world)
+    world.etcd.woken = world.etcd.unhashable = world.server.forbidden = frozenset()
+    world.server.limits, world.server.policy_until = {}, None
+    world.nodes.store = replace(world.nodes.store, available=True)
+    for pod in world.server.list(Kind.POD):
+        if injections.CRASHING[1] in pod["spec"]["containers"]:
+            world.server.delete(Kind.POD, NAMESPACE, pod["metadata"]["name"])
+
+
+@action(weight=2)
+def power_cut(cluster):
+    """All nodes restart, and so does the operator."""
+    nodes = cluster.world.nodes
+    for name in list(nodes.power):
+        nodes.power_off(name)
+        nodes.power_on(name)
+    cluster.world.restart_operator()
+
+
+@action(False, False, True)
+def operator(cluster, is_up):
+    (events.operator_starts if is_up else events.operator_stops)(when=at_once).do(cluster.world)
+
+
+def _mishap(mishap):
+    return Action(lambda cluster, number: cluster.world.tick(Disturbance(number, mishap)), (0, 0, 1, 2), 1)
+
+
+ACTIONS["crash"] = _mishap(CallFailure.CRASH)
+ACTIONS["lost call"] = _mishap(CallFailure.LOST_CALL)
+ACTIONS["lost reply"] = _mishap(CallFailure.LOST_REPLY)
+
+
+@action(1, 3)
+def freeze(cluster, ticks):
+    """A replica observes, is frozen for some ticks while another one works, and then acts."""
+    world, then = cluster.world, cluster.world.copy()
+    for _ in range(ticks):
+        world.tick()
+    world.tick(Disturbance(stale=dict.fromkeys(STALE, then.server), past=then.etcd, frozen=True, lease=then.lease))
+
+
+@action(1, 4)
+def late_calls(cluster, ticks):
+    """The calls of the next reconcile arrive a second time after some ticks."""
+    world, sent = cluster.world, cluster.world.server.now
+    world.tick()
+    calls = world.calls
+    for _ in range(ticks):
+        world.tick()
+    for call in calls:
+        if world.server.now - sent <= (LATEST if isinstance(call, Call) else LATEST_IN_ETCD):
+            world.deliver_late(call)
+
+
+@action()
+def status_rejected(cluster):
+    """A policy rejects every update of a status."""
+    cluster.world.server.policy_until = NEVER_REMOVED
+
+
+@action("Pod", "PersistentVolumeClaim")
+def namespace_full(cluster, name):
+    """A quota allows no more objects of this kind."""
+    server, kind = cluster.world.server, next(kind for kind in Kind if kind.value.kind == name)
+    server.limits = {kind: len(server.list(kind, NAMESPACE))}
+
+
+@action()
+def nodes_forbidden(cluster):
+    cluster.world.server.forbidden = frozenset({Kind.NODE})
+
+
+@action()
+def bad_sidecar(cluster):
+    """A webhook adds a container to each new Pod that keeps it from becoming ready."""
+    cluster.world.server.injected = (injections.CRASHING,)
+
+
+@action()
+def store_down(cluster):
+    cluster.world.nodes.store = replace(cluster.world.nodes.store, available=False)
+
+
+@action()
+def stale_leaders(cluster):
+    """Each follower says that it still leads."""
+    events.followers_claim_to_lead(when=at_once).do(cluster.world)
+
+
+@action(2, 25, 25, 24 * 8, weight=3)
+def hours(cluster, count):
+    cluster.world.server.now += timedelta(hours=count)
+
+
+@action(1, 3)
+def clock_back(cluster, count):
+    """All clocks go back by some hours, but not to before a certificate is valid: no operator could help then."""
+    world = cluster.world
+    secrets = (
+        secret_data(world.server, NAMESPACE, each["metadata"]["name"]) for each in world.server.list(Kind.SECRET)
+    )
+    texts = {text for data in (*secrets, *world.etcd.files.values()) for key, text in data.items() if ".crt" in key}
+    newest = max(each.not_valid_before_utc for text in texts for each in x509.load_pem_x509_certificates(text))
+    if world.server.now - timedelta(hours=count) < newest or world.server.has_policy:
+        return False
+    world.set_clocks_back(timedelta(hours=count))
+    return True
+
+
+@action("fragmented", "history", "keys", weight=3)
+def grow(cluster, kind):
+    """All databases become fragmented, or reach a quota of 1Gi with old revisions or with keys."""
+    world, etcd = cluster.world, cluster.world.etcd
+    if not actual_state(world).agreed or not world.record.accepts_clients or world.record.is_fenced or etcd.alarms:
+        return False
+    size = {"fragmented": maintenance.FRAGMENTED, "history": maintenance.FULL_OF_HISTORY}.get(kind)
+    for process in etcd.processes.values():
+        etcd.set_database(process, replace(size or maintenance.FULL_OF_KEYS, flaw=etcd.database(process).flaw))
+    if any(etcd.database(process).size > process.quota for process in etcd.processes.values()):
+        etcd.alarms |= {"NOSPACE"}
+    return True
+
+
+@action("leader", "leader", "follower", "learner", 0, 1, 2, weight=5)
+def damage(cluster, who):
+    """A value changes on the disk of one member, unless one is damaged already. Nobody notices."""
+    world, etcd, record = cluster.world, cluster.world.etcd, cluster.world.record
+    voters = truth.running(world)
+    choice = {
+        "leader": [one for one in voters if one in etcd.leaders],
+        "follower": [one for one in voters if one not in etcd.leaders],
+        "learner": [one for one in etcd.processes.values() if one.learns],
+    }.get(who, voters[who % len(voters) :] if voters and isinstance(who, int) else [])
+    others = [volume for name, volume in truth.volumes(world).items() if name in record.all_members]
+    if not choice or len(others) < 2 or not record.accepts_clients or any(volume.is_damaged for volume in others):
+        return False
+    etcd.set_database(choice[0], replace(etcd.database(choice[0]), flaw=choice[0].member))
+    leaving = (*filter(None, [record.removing]), *record.pending_cleanup)
+    cluster.witness.leaving |= {each.member for each in leaving}
+    if world.status["plan"]["action"] == "CompareHashes":  # the proof is there, and nothing can make it last
+        cluster.witness.leaving |= {*record.voters}
+    return True
+
+
+@action(weight=3)
+def alarm(cluster):
+    """Etcd's own check finds that the members differ, and raises CORRUPT."""
+    world = cluster.world
+    if not actual_state(world).agreed or len({world.etcd.database(one).flaw for one in truth.running(world)}) < 2:
+        return False
+    world.etcd.alarms |= {"CORRUPT"}
+    return True
+
+
+@action(True, True, False, weight=2)
+def hashes_fail(cluster, fail):
+    """The present members don't answer HashKV, or do so again."""
+    cluster.world.etcd.unhashable = frozenset(cluster.world.record.all_members if fail else ())
+
+
+@action()
+def copy(cluster):
+    """Someone copies all volumes, and the application goes on writing."""
+    cluster.world.copies = dict(cluster.world.etcd.stored)
+    cluster.write(2)
+
+
+def _outdated_copies(cluster):
+    """Return the UIDs of the voters' claims by name, if all have a copy that the operator can tell from them.
+
+    That takes a higher revision that it has seen. A history has one such accident.
+    """
+    world, found = cluster.world, truth.volumes(cluster.world)
+    uids = {name: found[name].uid for name in world.members if name in found and found[name].uid in world.copies}
+    if cluster.witness.put_back or world.record.in_place or not uids or len(uids) < len(world.members):
+        return {}
+    seen = json.loads(world.lease).get(world.cluster["metadata"]["uid"], [0])[0]
+    return uids if all(seen > world.copies[uid].log.revision for uid in uids.values()) else {}
+
+
+def _put_back(cluster, uids):
+    world = cluster.world
+    for name, uid in uids.items():
+        world.etcd.stored[uid] = world.copies[uid]
+        cluster.witness.put_back[name] = owed(world) - writes_in(world.copies[uid])
+
+
+@action(2, 2, 3, 5, weight=3)
+def put_back(cluster, count):
+    """All Pods are deleted, and the volumes of the first members are put back. The others wait for "others start"."""
+    world, uids = cluster.world, dict(list(_outdated_copies(cluster).items())[:count])
+    if not uids or world.nodes.silent:
+        return False
+    for pod in world.server.list(Kind.POD):
+        world.nodes.restart_sandbox(pod)
+        world.server.delete(Kind.POD, NAMESPACE, pod["metadata"]["name"], grace_seconds=0)
+    world.nodes.stalled |= {*world.record.all_members} - uids.keys()
+    _put_back(cluster, uids)
+    return True
+
+
+@action(*_NUMBERS, weight=2)
+def put_one_back(cluster, number):
+    """The volume of one member is put back, and it restarts in its Pod."""
+    world, uids = cluster.world, _outdated_copies(cluster)
+    if not uids:
+        return False
+    name = world.members[number % len(uids)]
+    pod = world.server.find(Kind.POD, NAMESPACE, name)
+    if pod is None:
+        return False
+    world.nodes.restart_sandbox(pod)
+    _put_back(cluster, {name: uids[name]})
+    return True
+
+
+@action(1, 3)
+def write(cluster, count):
+    """The application writes between two reconciles."""
+    return bool(cluster.write(count))
+
+
+@action(1, 3, 8)
+def wait(cluster, ticks):
+    """The operator reconciles so many times, and the application writes once."""
+    cluster.tick(ticks)
+    cluster.write()
+
+
+@action(weight=4)
+def settle(cluster):
+    """Nothing happens from outside until the operator has done what it can at once."""
+    cluster.settle(patiently=False)

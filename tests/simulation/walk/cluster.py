@@ -1,0 +1,253 @@
+"""A simulated cluster to which actions happen one after the other. All invariants are checked all the time.
+
+    cluster = new_cluster(replicas=3, maintenance="off")
+    cluster.do("damage", "leader")
+    cluster.do("replicas", 1)
+    cluster.settle()
+    assert cluster.reasons == set()
+    cluster.recover()
+
+requests.py and accidents.py have the actions, and truth.py tells what is really on the volumes.
+"""
+
+import asyncio
+from copy import deepcopy
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from functools import cache
+
+from etcd_operator.resources.kinds import Kind
+from tests.simulation import invariants, lockouts, own_certificates, restore_requests, restores, volume_changes
+from tests.simulation.invariants import is_ready, require
+from tests.simulation.prepare import prepare_process
+from tests.simulation.scenario import Scenario, nothing, spec
+from tests.simulation.walk import reasons, requests, truthful, user
+from tests.simulation.walk.actions import ACTIONS
+from tests.simulation.walk.witness import Witness
+from tests.simulation.world import World
+from tests.spec import restore_settings
+
+LONGEST = 500
+"""Ticks within which a cluster must come to rest. Five members may be replaced, and restarted several times."""
+
+_PAUSES = (timedelta(seconds=6), timedelta(seconds=70))
+"""How far time jumps when nothing changes: past etcd's health interval, then past `replaceAfter` and any backoff."""
+
+_LONG_PAUSE = timedelta(minutes=11)
+"""The operator's longest wait outside a schedule is ten minutes."""
+
+_ADVICE_LIMIT = 10
+
+
+@dataclass(frozen=True, slots=True)
+class Setup:
+    """How a history starts: with a cluster that is `ready`, or has just been created, empty or `from_backup`.
+
+    While Pods start or stop, the operator reconciles every `pace` seconds. After a rollback, the user `accepts_loss` or
+    restores. `maintenance` is a key of `requests.MAINTENANCE`.
+    """
+
+    replicas: int = 3
+    version: str = "3.6"
+    maintenance: str = "on"
+    auth: bool = False
+    ready: bool = True
+    from_backup: bool = False
+    pace: int = 1
+    accepts_loss: bool = False
+
+
+@dataclass(slots=True)
+class Cluster:
+    """One history so far. `done` are the names of the actions that have happened."""
+
+    setup: Setup
+    world: World
+    witness: Witness = field(default_factory=Witness)
+    done: set[str] = field(default_factory=set)
+    deleted_spec: dict | None = None
+    _number: int = 0
+
+    def __post_init__(self):
+        self.world.scenario = replace(self.world.scenario, always=self._always, each_call=self._each_call)
+
+    @property
+    def blockers(self):
+        """The entries of `status.plan.blocked`."""
+        return self.world.status.get("plan", {}).get("blocked", [])
+
+    @property
+    def reasons(self):
+        """The reasons of the blockers."""
+        return {blocker["reason"] for blocker in self.blockers}
+
+    @property
+    def conditions(self):
+        """The status of each condition, by its type."""
+        return {each["type"]: each["status"] for each in self.world.status["conditions"]}
+
+    def do(self, name, *argument):
+        """Let an action happen, and return whether it could. No time passes unless the action says so."""
+        self.world.tell(" ".join(("*", name, *map(str, argument))))
+        if ACTIONS[name].do(self, *argument) is False:
+            self.world.tell("  isn't possible now")
+            return False
+        self.done.add(name)
+        self.world.unchanged_ticks = 0
+        return True
+
+    def next_number(self):
+        """Return a number that this history hasn't used yet."""
+        self._number += 1
+        return self._number
+
+    def write(self, count=1):
+        """Let the application write, and return how many writes were acknowledged.
+
+        It waits while a rollback is undecided: its writes could hide that from any operator.
+        """
+        world, before = self.world, self.world.history.acknowledged
+        for _ in range(0 if world.lineage.cluster_id in self.witness.unaccepted else count):
+            write = (f"write-{self.next_number()}".encode(), b"")
+            if world.write(*write):
+                world.history = replace(world.history, acknowledged=(*world.history.acknowledged, write))
+        return len(world.history.acknowledged) - len(before)
+
+    def tick(self, count=1):
+        """Let the operator reconcile `count` times, or until it has nothing to do."""
+        world = self.world
+        for _ in range(count):
+            world.tick()
+            if world.unchanged_ticks and world.status.get("plan", {}).get("action") == "Stable":
+                return
+            for _ in range(self.setup.pace - 1):
+                pods = world.server.list(Kind.POD)
+                if not world.unchanged_ticks and any(_is_changing(pod) for pod in pods):
+                    world.tick_without_operator()
+
+    def until(self, holds):
+        """Tick until `holds(world)`."""
+        last = self.world.ticks + LONGEST
+        while not holds(self.world):
+            require(self.world, self.world.ticks < last, "what the test waits for never happens")
+            self.tick()
+
+    def settle(self, *, patiently=True):
+        """Tick until nothing changes for a minute or, `patiently`, for longer than the operator ever waits."""
+        world, last = self.world, self.world.ticks + LONGEST
+        self._calm_down(_PAUSES, last)
+        while patiently and not self._is_done():
+            before = self._summary()
+            world.server.now += _LONG_PAUSE
+            self._calm_down((), last)
+            if self._summary() == before:
+                break
+            self._calm_down(_PAUSES, last)
+        if world.cluster is not None and not world.operator_down and not world.server.has_policy:
+            invariants.check_at_rest(world)
+            truthful.is_green_only_if_true(world, world.status)
+            truthful.says_what_waits(world)
+            self.witness.check_at_rest(world)
+
+    def recover(self):
+        """End all faults, and let a user follow the status. The cluster must become healthy, or say why it can't."""
+        for step in (("heal",), ("create cluster",), ("pause", False), ("resume",)):
+            self.do(*step)
+        self.settle()
+        if not self.world.replicas:
+            self.do("replicas", 3)
+            self.settle()
+        if self.world.set_back and not self._is_done():  # times that Kubernetes has written are in the future
+            self.world.server.now += self.world.set_back
+            self.settle()
+        tried = set()
+        for _ in range(_ADVICE_LIMIT):
+            reasons.check(self)
+            if not user.follow_status(self, tried):
+                break
+            self.settle()
+        else:
+            require(self.world, False, f"L3: following the status leads nowhere: {sorted(self.reasons)}")
+        if not self.blockers:
+            truthful.is_as_specified(self.world)
+
+    def _calm_down(self, pauses, last):
+        """Tick until nothing changes, not even after each of the pauses."""
+        world, left = self.world, list(pauses)
+        while True:
+            plan = world.status.get("plan", {})
+            require(world, world.ticks < last, f"L1: never comes to rest: {plan.get('action')}: {plan.get('message')}")
+            self.tick()
+            if not world.unchanged_ticks or (not world.requeue_after and world.unchanged_ticks < 3):
+                left = list(pauses)
+            elif left:
+                world.server.now += left.pop(-1 if self._is_done() else 0)
+                left = [] if self._is_done() else left
+            else:
+                return
+
+    def _is_done(self):
+        """Return whether the status says that the operator waits for nothing."""
+        status = self.world.status
+        is_stable = status.get("plan", {}).get("action") == "Stable" and status["phase"] == "Running"
+        return is_stable and "rotation" not in status.get("certificates", {})
+
+    def _summary(self):
+        """Return what changes if the operator gets on, but not if it only repeats a backup or a comparison."""
+        status = self.world.status
+        pods = [pod["metadata"]["uid"] for pod in self.world.server.list(Kind.POD)]
+        stage = status.get("certificates", {}).get("rotation", {}).get("stage")
+        return pods, status.get("plan", {}).get("action"), status.get("membership"), stage, self.reasons
+
+    def _always(self, world):
+        self.witness.follow(world)
+        lockouts.nobody_is_locked_out(world)
+
+    def _each_call(self, world, call):
+        self.witness.check_call(world, call)
+        truthful.check_call(world, call)
+        require(world, "ConflictingPlans" not in self.reasons, f"I3: {self.blockers[:1]}")
+
+
+def new_cluster(**settings):
+    """Return a cluster with this `Setup`. Each kind is created once, and then copied."""
+    setup = Setup(**settings)
+    start = _started(replace(setup, pace=3, accepts_loss=False))
+    prepare_process()  # no history depends on the certificates of another one
+    return Cluster(setup, start.world.copy(), deepcopy(start.witness))
+
+
+@cache
+def _started(setup):
+    prepare_process()
+    change = {
+        "replicas": setup.replicas,
+        "version": requests.release(setup.version),
+        "maintenance": requests.MAINTENANCE[setup.maintenance],
+        "auth": requests.AUTH if setup.auth else None,
+        "bootstrap": {"restore": restore_settings() if setup.from_backup else None},
+        "recovery": {"replaceAfter": "60s"},
+        "etcd": {"quota": "1Gi"},
+    }
+
+    def before(world):
+        restore_requests.create_store(world)
+        volume_changes.classes(world)
+        own_certificates._write(own_certificates.TEAM)(world)  # noqa: SLF001
+        if setup.from_backup:
+            world.nodes.store = restores.BACKUP
+
+    cluster = Cluster(setup, World.of(Scenario("walk", nothing, spec(change), before=before), _loop()))
+    if setup.ready:
+        cluster.settle()
+        cluster.world.log_lines = ()
+    return cluster
+
+
+@cache
+def _loop():
+    return asyncio.new_event_loop()
+
+
+def _is_changing(pod):
+    return "deletionTimestamp" in pod["metadata"] or not is_ready(pod)

@@ -1,0 +1,107 @@
+"""Draws a history from a seed, runs it, and prints it as a test."""
+
+import random
+from dataclasses import asdict, dataclass
+
+from tests.simulation.walk.actions import ACTIONS
+from tests.simulation.walk.cluster import Setup, new_cluster
+
+_ROLLBACK = (("put back", 2), ("settle",), ("others start",))
+_KNOWN_DAMAGE = (("damage", "follower"), ("hours", 25), ("settle",))
+_NO_REPAIR = {"maintenance": "no repair"}
+
+PROCESSES = (
+    ({}, [("rotate",)], 30),
+    ({}, [("rotate",), ("settle",), ("confirm",)], 15),
+    ({}, [("own ca", "own")], 15),
+    ({}, [("restore", "backup")], 25),
+    ({}, [("restore", "backup first")], 25),
+    ({}, [("restore", "backup"), ("wait", 14), ("cancel",)], 6),
+    ({}, [("restore", "backup"), ("wait", 12), ("lose", 0)], 6),
+    ({}, [("restore", "backup paused"), ("settle",)], 1),
+    ({}, [("node off", 0), ("restore", "backup"), ("settle",), ("stopped nodes",), ("settle",), ("nodes on",)], 3),
+    ({}, [("lose", 0), ("lose", 1), ("settle",), ("restore", "printed")], 25),
+    ({"version": "3.5"}, [("version", "3.6")], 20),
+    ({"version": "3.6"}, [("schedule", True), ("version", "3.7")], 20),
+    ({"version": "3.7"}, [("version", "3.6")], 15),
+    ({"version": "3.5"}, [("version", "3.6"), ("settle",), ("version", "3.7")], 15),
+    ({"maintenance": "on"}, [("grow", "history")], 20),
+    ({"maintenance": "on"}, [("grow", "fragmented"), ("defragment",)], 20),
+    ({"maintenance": "on"}, [("damage", 1), ("alarm",)], 10),
+    ({}, [("damage", "leader"), ("replicas", 1)], 8),
+    ({}, [("damage", "leader"), ("storage", "fast")], 25),
+    ({}, [("damage", "leader"), ("lose", 1)], 15),
+    (_NO_REPAIR, _KNOWN_DAMAGE, 1),
+    (_NO_REPAIR, [*_KNOWN_DAMAGE, ("lose", 0)], 3),
+    (_NO_REPAIR | {"replicas": 5}, [*_KNOWN_DAMAGE, ("lose", 2), ("lose", 3), ("lose", 4)], 3),
+    ({"auth": False}, [("user", "add shop"), ("auth", True)], 4),
+    ({"auth": True}, [("user", "add shop"), ("settle",), ("user", "rotate shop")], 3),
+    ({"replicas": 1}, [("replicas", 3)], 14),
+    ({"replicas": 1}, [("replicas", 3), ("wait", 6), ("damage", "learner")], 2),
+    ({"replicas": 3}, [("replicas", 5), ("wait", 5), ("replicas", 3)], 3),
+    ({"replicas": 3}, [("replicas", 1)], 10),
+    ({}, [("replicas", 0), ("settle",)], 1),
+    ({}, [("storage", "growing"), ("volume size", "16Gi")], 30),
+    ({}, [("node off", 0), ("settle",)], 1),
+    ({}, [("cordon", 0), ("cordon", 1)], 3),
+    ({"replicas": 3}, _ROLLBACK, 6),
+    ({"replicas": 3}, [*_ROLLBACK, ("settle",), ("accept",)], 6),
+    ({"replicas": 3}, [*_ROLLBACK, ("settle",), ("delete cluster", "background")], 4),
+    ({}, [("hours", 5), ("write", 1), ("wait", 1), ("put back", 5), ("clock back", 3)], 8),
+    ({}, [("wait", 1), ("hours", 2), ("settle",), ("slow", 1), ("write", 3), ("put one back", 2)], 3),
+    ({}, [("delete cluster", "foreground"), ("settle",), ("create cluster",)], 3),
+    ({"ready": False}, [], 10),
+    ({"ready": False, "from_backup": True, "version": "3.6"}, [], 18),
+)
+"""What two of three histories begin with: settings, actions, and the ticks within which something else interrupts."""
+
+_WAITS = (0, 0, 1, 1, 2, 3, 5, 8)
+
+
+@dataclass(frozen=True, slots=True)
+class History:
+    """The settings of a new cluster, and what happens to it: each step is the name of an action and its argument."""
+
+    settings: dict
+    steps: tuple[tuple, ...]
+
+    def run(self, cluster):
+        """Let it happen to a new cluster with these settings. Raises Violated."""
+        for step in self.steps:
+            cluster.do(*step)
+        cluster.recover()
+
+    def new_cluster(self):
+        """Return the cluster with which it begins."""
+        return new_cluster(**self.settings)
+
+    def __str__(self):
+        defaults = asdict(Setup())
+        settings = ", ".join(f"{key}={value!r}" for key, value in self.settings.items() if value != defaults[key])
+        steps = (f"cluster.do({', '.join(map(repr, step))})" for step in self.steps)
+        return "\n".join((f"cluster = new_cluster({settings})", *steps, "cluster.recover()")).replace("'", '"')
+
+
+def draw(seed):
+    """Return the history of a seed. Consecutive seeds take turns with the processes, and with one of their actions."""
+    chance = random.Random(seed)  # noqa: S311
+    settings = {
+        "replicas": chance.choice((1, 3, 3, 3, 3, 3, 3, 5)),
+        "version": chance.choice(("3.5", "3.6", "3.6", "3.7")),
+        "maintenance": chance.choice(("on", "on", "no repair", "off")),
+        "auth": chance.random() < 0.25,
+        "pace": chance.choice((1, 3, 3, 4, 6)),
+        "accepts_loss": chance.random() < 0.5,
+    }
+    steps, names = [("backup",), ("copy",), ("wait", 1)], sorted(ACTIONS)
+    count = chance.randint(3, 7)
+    if seed % 3:
+        needs, process, ticks = PROCESSES[(seed - seed // 3) % len(PROCESSES)]
+        settings, count = settings | needs, chance.randint(1, 3)
+        steps += [*process, ("wait", chance.randint(0, ticks))]
+    chosen = [names[seed % len(names)], *chance.choices(names, [ACTIONS[name].weight for name in names], k=count - 1)]
+    chance.shuffle(chosen)
+    for name in chosen:
+        arguments = ACTIONS[name].arguments
+        steps += [(name, chance.choice(arguments)) if arguments else (name,), ("wait", chance.choice(_WAITS))]
+    return History(settings, tuple(step for step in steps if step != ("wait", 0)))

@@ -1,0 +1,122 @@
+"""Whether the reason of a blocker is true, once all faults that can end have ended."""
+
+from etcd_operator.api.conditions import BlockReason
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.etcd.quorum import quorum
+from etcd_operator.etcd.versions import parse_version
+from etcd_operator.resources.kinds import Kind
+from tests.simulation import outcomes, storage
+from tests.simulation.actual_state import actual_state
+from tests.simulation.invariants import require
+from tests.simulation.walk import truth
+
+
+def _named(world, blocker):
+    return [name for name in world.record.all_members if name in blocker["action"]]
+
+
+def _has_no_quorum(cluster, _):
+    """Return whether too few voters have their data, or it needs another version. Otherwise they must be running."""
+    world = cluster.world
+    known, found = actual_state(world), truth.volumes(world)
+    intact = [name for name in known.voters if name in found and name not in cluster.witness.put_back]
+    is_lost = len(intact) < quorum(known.size or 1) or outcomes.version_needed_to_start(world) is not None
+    return not known.agreed and (is_lost or bool(cluster.witness.put_back or world.history.removed_by_user))
+
+
+def _has_lost_data(cluster, blocker):
+    world, found = cluster.world, truth.volumes(cluster.world)
+    return all(
+        name not in found or name in cluster.witness.put_back or name in world.history.removed
+        for name in _named(world, blocker)
+    )
+
+
+def _crashes(cluster, blocker):
+    return not {*_named(cluster.world, blocker)} & actual_state(cluster.world).running
+
+
+def _differ(cluster, _):
+    world = cluster.world
+    found = truth.volumes(world, world.lineage.cluster_id)
+    is_mixed = {volume.is_damaged for name, volume in found.items() if name in world.members} == {True, False}
+    return is_mixed or "CORRUPT" in world.etcd.alarms
+
+
+def _cannot_change_version(cluster, _):
+    world = cluster.world
+    asked, known = parse_version(world.cluster["spec"]["version"]), actual_state(world)
+    is_far = abs(asked.minor - parse_version(world.record.target_version).minor) > 1
+    return is_far or known.healthy != {*world.members} or bool(world.etcd.alarms)
+
+
+def _needs_another_volume(cluster, blocker):
+    world = cluster.world
+    asked = world.cluster["spec"]["storage"]
+    claims = (claim for claim in world.server.list(Kind.CLAIM) if claim["metadata"]["name"] in _named(world, blocker))
+    return any(
+        asked.get("storageClassName") not in (None, claim["spec"]["storageClassName"])
+        or storage.requested_bytes(claim) < storage.whole_number(asked["size"])
+        for claim in claims
+    )
+
+
+def _has_no_usable_volume(cluster, _):
+    world = cluster.world
+    source = world.lineage.asked[world.lineage.running].source.volumes
+    found = truth.volumes(world, hex_id(source.cluster_id))
+    bad = {*world.history.removed, *cluster.witness.put_back}
+    wanted = (volume for name, volume in found.items() if source.claim_name in (None, name) and name not in bad)
+    return all(volume.is_damaged for volume in wanted)
+
+
+def _rejects_backup(cluster, blocker):
+    world = cluster.world
+    alarms = (world.etcd.alarms, *world.etcd.other_alarms.values())
+    if "CORRUPT" in blocker["message"]:
+        return any("CORRUPT" in each for each in alarms)
+    return parse_version(world.cluster["spec"]["version"]).minor != 6  # the version of the simulated backups
+
+
+def _has_lost_its_source(cluster, _):
+    run = cluster.world.record.in_place
+    restore = run and (run.other.restore or cluster.world.record.restore)
+    return bool(restore and restore.volume) and restore.volume.claim not in truth.volumes(cluster.world)
+
+
+def _lacks_healthy_voters(cluster, _):
+    known = actual_state(cluster.world)
+    return known.healthy != known.voters
+
+
+CHECKS = {
+    BlockReason.NO_QUORUM: _has_no_quorum,
+    BlockReason.QUORUM: _lacks_healthy_voters,
+    BlockReason.DATA_LOST: _has_lost_data,
+    BlockReason.DATA_CORRUPTED: _has_lost_data,
+    BlockReason.VOLUME_UNAVAILABLE: _has_lost_data,
+    BlockReason.UNSCHEDULABLE: _has_lost_data,
+    BlockReason.CRASHING: _crashes,
+    BlockReason.DATA_ROLLED_BACK: lambda cluster, _: bool(cluster.witness.put_back),
+    BlockReason.CORRUPT: _differ,
+    BlockReason.NO_SPACE: lambda cluster, _: "NOSPACE" in cluster.world.etcd.alarms,
+    BlockReason.DEFRAGMENTATION: lambda cluster, _: actual_state(cluster.world).size < 3,
+    BlockReason.VERSION_REJECTED: _cannot_change_version,
+    BlockReason.VOLUME_REPLACEMENT_REQUIRED: _needs_another_volume,
+    BlockReason.EARLIER_VOLUMES: lambda cluster, _: any(
+        claim["metadata"]["name"] not in cluster.world.record.all_members
+        for claim in cluster.world.server.list(Kind.CLAIM)
+    ),
+    BlockReason.NO_USABLE_VOLUME: _has_no_usable_volume,
+    BlockReason.BACKUP_REJECTED: _rejects_backup,
+    BlockReason.RESTORE_FAILED: _has_lost_its_source,
+    BlockReason.STALLED: lambda cluster, _: len(cluster.blockers) > 1,
+}
+"""The reasons that can outlast the faults of the walk. Each check gets the cluster and the blocker."""
+
+
+def check(cluster):
+    """Require that each blocker is true."""
+    for blocker in cluster.blockers:
+        is_true = blocker["reason"] in CHECKS and CHECKS[blocker["reason"]](cluster, blocker)
+        require(cluster.world, is_true, f"S3: {blocker['reason']} has no cause: {blocker['message']}")

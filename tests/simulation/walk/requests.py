@@ -1,0 +1,289 @@
+"""What users ask for. An action returns False if it changes nothing."""
+
+from dataclasses import replace
+
+import yaml
+
+from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
+from etcd_operator.etcd.versions import NEWEST
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import ACCEPT_ROLLBACK, DEFRAGMENT, ROTATE
+from tests.simulation import events, restore_requests, rotations, users, volume_changes
+from tests.simulation.actual_state import actual_state
+from tests.simulation.auth_store import KEY
+from tests.simulation.changes import Remove
+from tests.simulation.kubernetes import merged
+from tests.simulation.lineage import owed
+from tests.simulation.restore_pods import LATEST_PATH
+from tests.simulation.scenario import NAME, NAMESPACE
+from tests.simulation.triggers import at_once
+from tests.simulation.walk import truth
+from tests.simulation.walk.actions import action
+from tests.spec import backup_settings, maintenance_settings
+
+MAINTENANCE = {"on": maintenance_settings(), "no repair": maintenance_settings(replaceCorrupt=False), "off": None}
+AUTH = {"enabled": True, "defaultClient": "Root"}
+
+
+def release(version):
+    """Return the newest release of a minor version such as "3.6". A whole version stays as it is."""
+    return version if version.count(".") > 1 else str(NEWEST[int(version.removeprefix("3."))])
+
+
+def change(cluster, part):
+    """Change the spec, and return whether it is different now."""
+    body = cluster.world.cluster
+    if body is None or merged(body["spec"], part) == body["spec"]:
+        return False
+    cluster.world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"spec": part})
+    return True
+
+
+def annotate(cluster, key, value):
+    """Annotate the EtcdCluster, and return whether there is one."""
+    if cluster.world.cluster is None:
+        return False
+    cluster.world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"metadata": {"annotations": {key: value}}})
+    return True
+
+
+def apply_restore(cluster, spec):
+    """Create an EtcdRestore with this spec, the defaults and a new name."""
+    defaults = {"paused": False, "stopFirst": False, "acceptCorrupt": False, "clusterName": NAME}
+    body = {"metadata": {"name": f"restore-{cluster.next_number()}"}, "spec": defaults | spec}
+    cluster.world.server.create(Kind.RESTORE, NAMESPACE, body)
+    return True
+
+
+@action(0, 1, 1, 3, 3, 5, weight=5)
+def replicas(cluster, count):
+    return change(cluster, {"replicas": count})
+
+
+@action("3.5", "3.6", "3.7", weight=2)
+def version(cluster, text):
+    return change(cluster, {"version": release(text)})
+
+
+@action(5000, 6000)
+def setting(cluster, count):
+    return change(cluster, {"etcd": {"snapshotCount": count}})
+
+
+@action("2Gi")
+def quota(cluster, size):
+    return change(cluster, {"etcd": {"quota": size}})
+
+
+@action(volume_changes.FAST, volume_changes.GROWING)
+def storage(cluster, class_name):
+    """Ask for another StorageClass, and allow that members are replaced for it."""
+    return change(cluster, {"storage": {"storageClassName": class_name, "resize": "Replace"}})
+
+
+@action("16Gi")
+def volume_size(cluster, size):
+    return change(cluster, {"storage": {"size": size}})
+
+
+@action()
+def replace_volumes(cluster):
+    return change(cluster, {"storage": {"resize": "Replace"}})
+
+
+@action("Retain", "Delete")
+def when_scaled(cluster, policy):
+    return change(cluster, {"storage": {"whenScaled": policy}})
+
+
+@action("Delete", "Retain")
+def when_deleted(cluster, policy):
+    return change(cluster, {"storage": {"whenDeleted": policy}})
+
+
+@action(True, True, False)
+def pause(cluster, paused):
+    return change(cluster, {"paused": paused})
+
+
+@action(*MAINTENANCE, weight=2)
+def maintenance(cluster, kind):
+    return change(cluster, {"maintenance": MAINTENANCE[kind]})
+
+
+@action(True, False)
+def schedule(cluster, hourly):
+    return change(cluster, {"backup": backup_settings() if hourly else None})
+
+
+@action(True, True, False, weight=2)
+def auth(cluster, enabled):
+    return change(cluster, {"auth": AUTH | {"enabled": enabled}})
+
+
+@action("add cart", "add shop", "add shop", "delete cart", "delete shop", "rotate shop", "secret shop", weight=3)
+def user(cluster, what):
+    """Add, delete or rotate an EtcdUser, or delete its Secret. "shop" has a password, and "cart" a certificate."""
+    (verb, name), server = what.split(), cluster.world.server
+    kind, target = (Kind.SECRET, f"{name}-etcd-user") if verb == "secret" else (Kind.USER, name)
+    if (server.find(kind, NAMESPACE, target) is None) != (verb == "add"):
+        return False
+    if verb == "add":
+        users._create(cluster.world, name, "Password" if name == "shop" else "Certificate")  # noqa: SLF001
+    elif verb == "rotate":
+        server.patch(kind, NAMESPACE, name, {"metadata": {"annotations": {ROTATE: str(cluster.next_number())}}})
+    else:
+        server.delete(kind, NAMESPACE, target)
+    return True
+
+
+@action(weight=2)
+def rotate(cluster):
+    """Ask for new CAs. From now on, kubelets refresh Secrets only when a Pod changes."""
+    cluster.world.nodes.lazy_mounts = True
+    return annotate(cluster, ROTATE_CA, str(cluster.next_number()))
+
+
+@action()
+def confirm(cluster):
+    """Confirm that applications have loaded the new CAs."""
+    rotation = rotations.rotation(cluster.world)
+    return bool(rotation.get("needsConfirmation")) and annotate(cluster, RETIRE_CA, rotation["id"])
+
+
+@action("own", "own", None)
+def own_ca(cluster, secret):
+    return change(cluster, {"tls": {"clientCASecretName": secret}})
+
+
+@action(weight=2)
+def defragment(cluster):
+    return annotate(cluster, DEFRAGMENT, str(cluster.next_number()))
+
+
+@action()
+def backup(cluster):
+    """Save a backup, and create its EtcdBackup. The store keeps one, so it doesn't change during a restore."""
+    world = cluster.world
+    is_ready = world.record.accepts_clients and not world.record.rolled_back and actual_state(world).agreed
+    if not is_ready or world.record.in_place or truth.open_restores(world):
+        return False
+    log = world.etcd.leaders[0].data.log
+    logins = [(put.key, put.value) for put in log.puts if put.key == KEY][-1:]
+    keys = sorted(write for write in owed(world) if write[0] != KEY)
+    world.nodes.store = replace(world.nodes.store, latest=(*keys, *logins), latest_of=world.lineage.cluster_id)
+    name = f"backup-{cluster.next_number()}"
+    body = {"metadata": {"name": name}, "spec": {"clusterName": NAME}}
+    saved = {"phase": "Complete", "storeName": "prod", "path": LATEST_PATH, "clusterID": world.lineage.cluster_id}
+    created = world.server.create(Kind.BACKUP, NAMESPACE, body)["metadata"]["creationTimestamp"]
+    status = saved | {"revision": log.revision, "createdAt": created}
+    world.server.patch(Kind.BACKUP, NAMESPACE, name, {"status": status}, status=True)
+    return True
+
+
+@action("backup", "backup", "backup first", "backup paused", "volumes", "undo", "printed", 0, 1, 2, weight=4)
+def restore(cluster, source):
+    """Apply an EtcdRestore.
+
+    The source is the backup, the cluster's own volumes, those of the first cluster ("undo"), what the status prints,
+    or the volume of the member with this number, whatever alarm it has.
+    """
+    world, own = cluster.world, cluster.world.lineage.cluster_id
+    if source == "printed":
+        printed = world.status.get("recovery", {}).get("fromVolumes")
+        return printed is not None and apply_restore(cluster, yaml.safe_load(printed)["spec"])
+    if not own or not (members := world.record.all_members):
+        return False
+    if isinstance(source, int):
+        named = {"clusterID": own, "claimName": members[source % len(members)]}
+        return apply_restore(cluster, {"clusterID": own, "volumes": named, "acceptCorrupt": True})
+    if source.startswith("backup"):
+        how = {"clusterID": own, "paused": "paused" in source, "stopFirst": "first" in source}
+        return world.nodes.store.latest is not None and apply_restore(cluster, how | restore_requests.backup(world))
+    found = restore_requests.volumes(world) if source == "undo" else {"volumes": {"clusterID": own}}
+    return apply_restore(cluster, {"clusterID": own} | found)
+
+
+def _change_restores(cluster, part):
+    found = [body for body in truth.open_restores(cluster.world) if merged(body["spec"], part) != body["spec"]]
+    for body in found:
+        cluster.world.server.patch(Kind.RESTORE, NAMESPACE, body["metadata"]["name"], {"spec": part})
+    return bool(found)
+
+
+@action()
+def resume(cluster):
+    """Resume the paused EtcdRestores."""
+    return _change_restores(cluster, {"paused": False})
+
+
+@action()
+def stopped_nodes(cluster):
+    """List the nodes that are switched off in each EtcdRestore."""
+    nodes = cluster.world.nodes
+    off = sorted(name for name in nodes.silent if nodes.power[name].name == "OFF")
+    return bool(off) and _change_restores(cluster, {"stoppedNodes": off})
+
+
+@action()
+def cancel(cluster):
+    """Delete the EtcdRestores that haven't ended."""
+    found = truth.open_restores(cluster.world)
+    for body in found:
+        cluster.world.server.delete(Kind.RESTORE, NAMESPACE, body["metadata"]["name"])
+    return bool(found)
+
+
+@action()
+def accept(cluster):
+    """Accept a rollback with the value that the status prints."""
+    printed = (each["message"].partition(f"{ACCEPT_ROLLBACK}=")[2] for each in cluster.blockers)
+    value = next(filter(None, printed), None)
+    return value is not None and annotate(cluster, ACCEPT_ROLLBACK, value.split()[0].rstrip(".,;"))
+
+
+@action()
+def disarm(cluster):
+    """Run `etcdctl alarm disarm` for CORRUPT."""
+    etcd = cluster.world.etcd
+    if "CORRUPT" not in etcd.alarms or not etcd.leaders:
+        return False
+    etcd.alarms -= {"CORRUPT"}
+    return True
+
+
+@action(0, 1, 2)
+def expel(cluster, number):
+    """Remove a voter with etcdctl, if etcd allows it."""
+    world = cluster.world
+    known = actual_state(world)
+    if not world.bootstrapped or not known.agreed or known.size < 2 or world.record.in_place:
+        return False
+    removal = Remove(known.members[sorted(known.voters)[number % known.size]].id)
+    events.etcdctl("", lambda _: removal, when=at_once).do(world)
+    return True
+
+
+@action("background", "background", "foreground")
+def delete_cluster(cluster, propagation):
+    """Delete the EtcdCluster. In the foreground, the operator sees it once more."""
+    world = cluster.world
+    if world.cluster is None:
+        return False
+    cluster.deleted_spec = world.cluster["spec"]
+    if propagation == "foreground":
+        world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"metadata": {"finalizers": ["foregroundDeletion"]}})
+    world.server.delete(Kind.CLUSTER, NAMESPACE, NAME)
+    if propagation == "foreground":
+        world.tick()
+        world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"metadata": {"finalizers": None}})
+    return True
+
+
+@action()
+def create_cluster(cluster):
+    """Apply the manifest of the deleted EtcdCluster again."""
+    if cluster.world.cluster is not None:
+        return False
+    cluster.world.create_cluster(cluster.deleted_spec)
+    return True

@@ -1,0 +1,91 @@
+"""Rules about what the status says.
+
+| rule | what must be true |
+| --- | --- |
+| S1 | clients can write while the status is Available, and all voters are healthy unless it is Degraded |
+| S2 | a request that waits says so: a rotation, a defragmentation, a restore, another size, version or volume |
+| S3 | the reason of each blocker is true (reasons.py) |
+| S4 | without a blocker, the cluster ends as specified |
+"""
+
+import json
+
+from etcd_operator.api.certificates import ROTATE_CA
+from etcd_operator.api.conditions import BlockReason
+from etcd_operator.resources.ca_secret import read_ca
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import DEFRAGMENT
+from tests.simulation import auth_invariants, invariants, outcomes, rotations
+from tests.simulation.actual_state import actual_state
+from tests.simulation.invariants import is_ready, require
+from tests.simulation.kube_client import Call
+from tests.simulation.kubernetes import merged, secret_data
+from tests.simulation.scenario import NAMESPACE
+from tests.simulation.walk import truth
+
+_STOP_EVERYTHING = {
+    BlockReason.PAUSED,
+    BlockReason.NO_QUORUM,
+    BlockReason.EARLIER_VOLUMES,
+    BlockReason.DATA_ROLLED_BACK,
+    BlockReason.CORRUPT,
+}
+"""These blockers say themselves that nothing else happens."""
+
+
+def check_call(world, call):
+    """Check a new status of the EtcdCluster before it is saved."""
+    is_status = isinstance(call, Call) and call.kind is Kind.CLUSTER and call.status
+    if is_status and not world.stale_kinds and invariants.succeeds(world, call):
+        is_green_only_if_true(world, merged(world.status, call.body["status"]))
+
+
+def is_green_only_if_true(world, status):
+    """Check the conditions Available and Degraded."""
+    said = {each["type"]: each["status"] for each in status["conditions"]}
+    if said["Available"] != "True":
+        return
+    known = actual_state(world)
+    require(world, known.agreed, "S1: Available, but there is no quorum")
+    require(world, not world.etcd.alarms, f"S1: Available, but etcd has the alarm {sorted(world.etcd.alarms)}")
+    reached = (world.server.get(Kind.POD, NAMESPACE, name) for name in truth.with_clients(world))
+    require(world, any(map(is_ready, reached)), "S1: Available, but the Service has no ready member")
+    if said["Degraded"] == "False":
+        unhealthy = sorted(known.voters - known.healthy - {*status["membership"].get("joining", ())})
+        require(world, not unhealthy, f"S1: not Degraded, but {unhealthy} don't serve")
+
+
+def says_what_waits(world):
+    """Check that the status mentions each request that isn't fulfilled, once nothing changes any more."""
+    status, spec = world.status, world.cluster["spec"]
+    for body in truth.open_restores(world):
+        require(world, bool(body.get("status", {}).get("message")), "S2: an EtcdRestore waits without a message")
+    reasons = {blocker["reason"] for blocker in status["plan"]["blocked"]}
+    if reasons & _STOP_EVERYTHING or not world.replicas or not world.bootstrapped:
+        return
+    text = json.dumps([status["plan"], status.get("warnings"), status["conditions"]]).lower()
+    annotations = world.cluster["metadata"].get("annotations", {})
+    rotated = read_ca(secret_data(world.server, NAMESPACE, rotations.PEER_CA)).request
+    waiting = {
+        "rotat": annotations.get(ROTATE_CA, rotated) != rotated and not rotations.rotation(world),
+        "defragment": annotations.get(DEFRAGMENT) not in (None, world.record.maintenance.request),
+        "replicas": len(world.members) != world.replicas and not reasons,
+        "version": world.record.target_version != spec["version"] and not reasons,
+    }
+    for word, waits in waiting.items():
+        require(world, not waits or word in text, f"S2: a request waits, and the status says nothing of '{word}'")
+
+
+def is_as_specified(world):
+    """Check a cluster that has no blocker, after all faults have ended."""
+    plan = world.status["plan"]
+    require(world, plan["action"] == "Stable", f"S4: waits forever: {plan['action']}: {plan['message']}")
+    require(world, not truth.open_restores(world), "S4: Stable, but an EtcdRestore hasn't ended")
+    require(world, not rotations.rotation(world), "S4: Stable, but a rotation hasn't ended")
+    wanted = world.cluster["spec"].get("auth", {}).get("enabled", False)
+    require(
+        world, auth_invariants.store_of(world).enabled == wanted, "S4: Stable, but authentication is not as specified"
+    )
+    unready = [each for each in world.status.get("auth", {}).get("users", ()) if each["reason"] != "Ready"]
+    require(world, not (wanted and unready), f"S4: Stable, but these users aren't ready: {unready}")
+    outcomes.healthy(world.replicas, kept=outcomes.ANY)(world)
