@@ -9,7 +9,7 @@ import asyncio
 import os
 import secrets
 import signal
-from contextlib import aclosing
+from contextlib import AsyncExitStack
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 import structlog
 
 from etcd_operator.api.certificates import DEFAULT_CLUSTER_DOMAIN
+from etcd_operator.cancellation import stop
 from etcd_operator.controllers.backup.reconciler import BackupReconciler
 from etcd_operator.controllers.cluster import ClusterReconciler
 from etcd_operator.controllers.restore.reconciler import RestoreReconciler
@@ -30,6 +31,7 @@ from etcd_operator.observe.in_place import is_wanted
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.events import Recorder
 from etcd_operator.runtime.http import serve
+from etcd_operator.runtime.leading import exit_if_slow, lead
 from etcd_operator.runtime.lease import Leadership
 from etcd_operator.runtime.lease_thread import LeaseThread
 from etcd_operator.runtime.metrics import Metrics
@@ -39,8 +41,6 @@ from etcd_operator.runtime.workers import Key, Workers
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from etcd_operator.kube.client import KubeClient
     from etcd_operator.resources.pod import OperatorImage
 
@@ -67,11 +67,12 @@ async def run(settings: Settings) -> None:
     """Run the operator until SIGTERM or SIGINT. Then the steps end first, the Lease is released, and the watches stop.
 
     If the watches or the leader election fail, their exception is raised, and the process should exit.
+    If shutting down takes too long, the process exits at once.
     """
     metrics, ever, watching, stop_watching = Metrics(), HighestRevisions(), asyncio.Event(), asyncio.Event()
     # kopf derives the default from the user name, which doesn't exist in the operator's image.
     identity = f"{os.environ.get('POD_NAME', os.uname().nodename)}_{secrets.token_hex(4)}"
-    async with connect(on_call=metrics.on_call) as kube:
+    async with AsyncExitStack() as shutdown, connect(on_call=metrics.on_call) as kube:
         lease = LeaseThread(
             # A renewal that takes longer is useless.
             connect=lambda: connect(on_call=metrics.on_call, write_timeout=READ_TIMEOUT),
@@ -79,34 +80,34 @@ async def run(settings: Settings) -> None:
                 kube, namespace=settings.lease_namespace, name=settings.lease_name, identity=identity, lease_data=ever
             ),
         )
-        async with serve(settings.http_port, registry=metrics.registry, ready=watching):
+        async with serve(settings.http_port, registry=metrics.registry, ready=watching, alive=lease.competes):
             await _wait_for_definition(kube, settings)
             workers = _workers(kube, lease, ever, settings, metrics, identity)
             for kind in (Kind.BACKUP, Kind.RESTORE, Kind.USER):
                 if not await _is_defined(kube, settings, kind):
                     del workers[kind]
-            leading = asyncio.create_task(_lead(lease, workers, metrics), name="leadership")
-            stop = asyncio.create_task(_stop(watching), name="stop")
+            leading = asyncio.create_task(lead(lease, workers.values(), metrics), name="leadership")
+            signalled = asyncio.create_task(_signalled(watching), name="stop")
             watches = asyncio.create_task(
                 watch(workers, namespaces=settings.namespaces, identity=identity, ready=watching, stop=stop_watching),
                 name="watches",
             )
             try:
-                await asyncio.wait((leading, watches, stop), return_when=asyncio.FIRST_COMPLETED)
+                await asyncio.wait((leading, watches, signalled), return_when=asyncio.FIRST_COMPLETED)
             finally:
+                shutdown.enter_context(exit_if_slow("shutting down"))
                 failed = leading.exception() if leading.done() else None
-                leading.cancel()
-                await asyncio.gather(leading, return_exceptions=True)
+                await stop([leading])
                 await _release(lease)
         # kopf waits for all newer tasks, including those of open HTTP connections, so they must have ended.
         stop_watching.set()
-        stop.cancel()
+        signalled.cancel()
         await watches
         if failed is not None:
             raise failed
 
 
-async def _stop(watching: asyncio.Event) -> None:
+async def _signalled(watching: asyncio.Event) -> None:
     """Wait for a signal. Handles it instead of kopf, which would let the workers continue for seconds."""
     await watching.wait()
     stopping = asyncio.Event()
@@ -187,35 +188,6 @@ def _workers(
         Kind.RESTORE: Workers(fenced, Kind.RESTORE, start=restore, wanted=is_wanted, **common),
         Kind.USER: Workers(fenced, Kind.USER, start=user, **common),
     }
-
-
-async def _serve(workers: Mapping[Kind, Workers]) -> None:
-    async with asyncio.TaskGroup() as group:
-        for each in workers.values():
-            group.create_task(each.lead())
-
-
-async def _lead(lease: LeaseThread, workers: Mapping[Kind, Workers], metrics: Metrics) -> None:
-    """Run the workers while this replica holds the Lease."""
-    serving: asyncio.Task[None] | None = None
-    try:
-        async with aclosing(lease.hold()) as tries:
-            async for leads in tries:
-                metrics.leader.set(int(leads))
-                if serving is not None and serving.done():
-                    serving.result()
-                if leads and serving is None:
-                    log.info("leading")
-                    serving = asyncio.create_task(_serve(workers), name="workers")
-                elif not leads and serving is not None:
-                    log.warning("no longer leading")
-                    serving.cancel()
-                    await asyncio.gather(serving, return_exceptions=True)
-                    serving = None
-    finally:
-        if serving is not None:
-            serving.cancel()
-            await asyncio.gather(serving, return_exceptions=True)
 
 
 async def _release(lease: LeaseThread) -> None:

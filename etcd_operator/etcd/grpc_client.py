@@ -10,6 +10,7 @@ import aiohttp
 import grpc
 from google.protobuf.message import Message
 
+from etcd_operator.cancellation import cancellable, deadline
 from etcd_operator.etcd import rpc_pb2
 from etcd_operator.etcd.auth import AuthChange, AuthStatus, Permission
 from etcd_operator.etcd.auth_messages import names_of, permission_of, request_for
@@ -113,10 +114,10 @@ class GrpcEtcdClient:
         """GET /health, which includes a linearizable read (etcdhttp/health.go, checkAPI)."""
         if at.metrics_url is None:
             return False
-        timeout = aiohttp.ClientTimeout(total=within)
         try:
             async with (
-                aiohttp.ClientSession(timeout=timeout, trust_env=False) as session,
+                deadline(within),
+                aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(), trust_env=False) as session,
                 session.get(f"{at.metrics_url}/health", allow_redirects=False) as answer,
             ):
                 return answer.status == HTTPStatus.OK
@@ -159,7 +160,7 @@ class GrpcEtcdClient:
     async def disarm_alarms(self, at: Endpoint, *, only: str | None = None, within: float) -> None:
         """Maintenance.Alarm, once for the list and once for each alarm."""
         loop = asyncio.get_running_loop()
-        deadline = loop.time() + within
+        until = loop.time() + within
         response = await self._change(at, _ALARM, rpc_pb2.AlarmRequest(), within=within)
         _require(at, _ALARM, response.header)
         for found in response.alarms:
@@ -168,7 +169,7 @@ class GrpcEtcdClient:
             request = rpc_pb2.AlarmRequest(
                 action=rpc_pb2.AlarmRequest.DEACTIVATE, memberID=found.memberID, alarm=found.alarm
             )
-            await self._ask(at, _ALARM, request, within=deadline - loop.time())
+            await self._ask(at, _ALARM, request, within=until - loop.time())
 
     async def compact(self, at: Endpoint, revision: int, *, within: float) -> None:
         """KV.Compact, physical."""
@@ -244,16 +245,17 @@ class GrpcEtcdClient:
     async def _change(self, at: Endpoint, call: _Call[_Reply], request: Message, *, within: float) -> _Reply:
         """Verify the cluster ID before sending a change. The ID in the response would come too late."""
         loop = asyncio.get_running_loop()
-        deadline = loop.time() + within
+        until = loop.time() + within
         if at.cluster_id is not None:
             await self.status(at, within=within)
-        return await self._ask(at, call, request, within=deadline - loop.time())
+        return await self._ask(at, call, request, within=until - loop.time())
 
     async def _ask(self, at: Endpoint, call: _Call[_Reply], request: Message, *, within: float) -> _Reply:
         channel = await self._channel(at)
         ask = channel.unary_unary(call.path, request_serializer=_serialize, response_deserializer=call.reply.FromString)
         try:
-            reply: _Reply = await ask(request, timeout=within)
+            with cancellable():
+                reply: _Reply = await ask(request, timeout=within)
         except grpc.aio.AioRpcError as error:
             connected = channel.get_state() is grpc.ChannelConnectivity.READY
             raise error_of(

@@ -9,6 +9,8 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import Protocol
 
+from etcd_operator.cancellation import deadline
+
 _REJECTIONS = frozenset({"TLSV1_ALERT_UNKNOWN_CA", "SSLV3_ALERT_BAD_CERTIFICATE"})
 
 _REQUEST = b"GET /version HTTP/1.1\r\nHost: etcd\r\nConnection: close\r\n\r\n"
@@ -38,7 +40,7 @@ async def shake_hands(ip: str, port: int, certificate: bytes, key: bytes, *, wit
     """Connect with a client certificate (PEM), within so many seconds. Raises HandshakeError."""
     served = b""
     try:
-        async with asyncio.timeout(within):
+        async with deadline(within):
             reader, writer = await asyncio.open_connection(ip, port, ssl=_context(certificate, key))
             try:
                 shown = writer.get_extra_info("ssl_object").getpeercert(binary_form=True)

@@ -6,7 +6,6 @@ memory and CPU time in every reconcile and drop unknown fields.
 
 from __future__ import annotations
 
-import asyncio
 import json
 import os
 import socket
@@ -19,6 +18,7 @@ from kubernetes.aio import config
 from kubernetes.aio.client import ApiClient, Configuration
 from kubernetes.aio.client.rest import RESTClientObject
 
+from etcd_operator.cancellation import deadline
 from etcd_operator.kube import errors
 
 if TYPE_CHECKING:
@@ -150,13 +150,11 @@ class KubeClient:
         retry_after: str | None = None
         api, timeout = self._reads if method == "GET" else self._writes
         try:
-            async with asyncio.timeout(timeout):
+            async with deadline(timeout):
                 _, url, headers, _, _ = await api.param_serialize(
                     method, resource_path, header_params=headers, auth_settings=["BearerToken"]
                 )
-                response = await api.call_api(
-                    method, url, headers, body=body, _request_timeout=aiohttp.ClientTimeout(total=timeout)
-                )
+                response = await api.call_api(method, url, headers, body=body, _request_timeout=aiohttp.ClientTimeout())
                 answer = await response.read()
                 code, retry_after = response.status, response.getheader("Retry-After")
         except (aiohttp.ClientError, TimeoutError, OSError) as error:

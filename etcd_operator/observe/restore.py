@@ -11,6 +11,7 @@ import aiohttp
 from etcd_operator.agent_api.reports import Failure, FoundBackup, Published, RestoreReports, Snapshot, VolumeLog, read
 from etcd_operator.agent_api.untrusted import json_object
 from etcd_operator.api.backup import StoreSpec
+from etcd_operator.cancellation import deadline
 from etcd_operator.kube.errors import NotFound, Refused
 from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
 from etcd_operator.observe import parse
@@ -154,10 +155,10 @@ async def download_progress(ip: str) -> int | None:
     this follows no redirect, decompresses nothing, and reads only a short answer.
     """
     host = f"[{ip}]" if ":" in ip else ip
-    timeout = aiohttp.ClientTimeout(total=_PROGRESS_WITHIN)
     try:
         async with (
-            aiohttp.ClientSession(timeout=timeout, trust_env=False, auto_decompress=False) as session,
+            deadline(_PROGRESS_WITHIN),
+            aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(), trust_env=False, auto_decompress=False) as session,
             session.get(f"http://{host}:{PROGRESS_PORT}/", allow_redirects=False) as answer,
         ):
             length = answer.content_length

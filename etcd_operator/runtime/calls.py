@@ -10,6 +10,8 @@ import asyncio
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Generic, TypeVar
 
+from etcd_operator.cancellation import stop
+
 if TYPE_CHECKING:
     from collections.abc import Collection, Coroutine, Iterator
     from typing import Any
@@ -75,6 +77,4 @@ class Calls(Generic[Key, Result]):
         """Cancel all calls. The API server may still carry out one that it has received."""
         tasks = [call.task for call in self._running.values()]
         self._running.clear()
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await stop(tasks)

@@ -10,21 +10,24 @@ from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 
 if TYPE_CHECKING:
     import asyncio
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable
 
     from prometheus_client import CollectorRegistry
 
 
 @asynccontextmanager
-async def serve(port: int, *, registry: CollectorRegistry, ready: asyncio.Event) -> AsyncIterator[None]:
+async def serve(
+    port: int, *, registry: CollectorRegistry, ready: asyncio.Event, alive: Callable[[], bool]
+) -> AsyncIterator[None]:
     """Serve `/livez`, `/readyz` and `/metrics` on `port`.
 
-    `/livez` only checks that the event loop is running. It doesn't depend on the API server or etcd, because a restart
-    wouldn't fix those. `/readyz` returns 200 once `ready` is set, also in a replica that is waiting for the Lease.
+    `/livez` returns 200 while the event loop runs and `alive` returns True. It doesn't depend on the API server or
+    etcd, because a restart wouldn't fix those. `/readyz` returns 200 once `ready` is set, also in a replica that is
+    waiting for the Lease.
     """
 
     async def livez(_: web.Request) -> web.Response:
-        return web.Response(text="ok")
+        return web.Response(text="ok") if alive() else web.Response(status=503, text="not competing for the Lease")
 
     async def readyz(_: web.Request) -> web.Response:
         return web.Response(text="ok") if ready.is_set() else web.Response(status=503, text="not watching yet")

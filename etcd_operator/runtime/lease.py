@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Protocol
 import structlog
 
 from etcd_operator.api import GROUP
+from etcd_operator.cancellation import cancellable
 from etcd_operator.format1.read import HIGHEST
 from etcd_operator.kube.errors import AlreadyExists, Conflict, KubeError, NotFound, Refused
 from etcd_operator.kube.port import Precondition
@@ -95,7 +96,8 @@ class Leadership:
                 self._valid_until = 0.0
                 yield False
             try:
-                await self._try()
+                with cancellable():
+                    await self._try()
             except KubeError as error:
                 left = round(max(self.remaining(), 0.0), 1)
                 log.warning("the Lease could not be renewed", error=str(error), remaining=left)

@@ -7,12 +7,17 @@ from concurrent.futures import Future
 from contextlib import aclosing
 from typing import TYPE_CHECKING
 
+from etcd_operator.runtime.lease import uptime
+
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Callable
     from contextlib import AbstractAsyncContextManager
 
     from etcd_operator.kube.port import Kube
     from etcd_operator.runtime.lease import Leadership
+
+ATTEMPT_WITHIN = 30.0
+"""Seconds in which the next attempt to acquire or renew the Lease ends, even if all of its requests time out."""
 
 Report = tuple[bool, Future[None]]
 """Whether this replica leads, and a future that the main loop completes once it has acted on that."""
@@ -26,10 +31,16 @@ class LeaseThread:
     """
 
     def __init__(
-        self, *, connect: Callable[[], AbstractAsyncContextManager[Kube]], make: Callable[[Kube], Leadership]
+        self,
+        *,
+        connect: Callable[[], AbstractAsyncContextManager[Kube]],
+        make: Callable[[Kube], Leadership],
+        clock: Callable[[], float] = uptime,
     ) -> None:
         self._connect = connect
         self._make = make
+        self._clock = clock
+        self._last_attempt: float | None = None
         self._lease: Leadership | None = None
         self._thread: asyncio.Task[None] | None = None
         self._released = Future[None]()
@@ -37,6 +48,13 @@ class LeaseThread:
     def remaining(self) -> float:
         """See `Leadership.remaining`. Safe to call from any thread."""
         return 0.0 if self._lease is None else self._lease.remaining()
+
+    def competes(self) -> bool:
+        """Return False if the attempts to acquire or renew the Lease have stopped. Attempts that fail count too.
+
+        It is True before `hold` is called, while the operator waits for the API server and its CRD.
+        """
+        return self._last_attempt is None or self._clock() - self._last_attempt <= ATTEMPT_WITHIN
 
     async def hold(self) -> AsyncGenerator[bool, None]:
         """See `Leadership.hold`. Call it once. Raises the exception that ended the thread.
@@ -48,8 +66,10 @@ class LeaseThread:
         main = asyncio.get_running_loop()
 
         def report(result: Report) -> None:
+            self._last_attempt = self._clock()
             main.call_soon_threadsafe(reports.put_nowait, result)
 
+        self._last_attempt = self._clock()
         self._thread = asyncio.create_task(asyncio.to_thread(asyncio.run, self._work(report)), name="Lease")
         self._thread.add_done_callback(lambda _: reports.put_nowait(None))
         while (result := await reports.get()) is not None:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Protocol
 
 import structlog
 
+from etcd_operator.cancellation import cancellable, deadline, finish, stop
 from etcd_operator.kube.errors import KubeError, NotFound
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.turns import Turns
@@ -68,7 +69,6 @@ class SupportsReconcile(Protocol):
 
 @dataclass(slots=True)
 class _Worker:
-    task: asyncio.Task[None]
     wake: asyncio.Event = field(default_factory=asyncio.Event)
     urgent: bool = False
 
@@ -102,6 +102,7 @@ class Workers:
         self._metrics = metrics
         self._retain_only = retain_only
         self._workers: dict[tuple[str, str], _Worker] = {}
+        self._tasks: set[asyncio.Task[None]] = set()  # also those of workers that are closing
         self._turns = Turns[Key]() if turns is None else turns
         self._leading = False
 
@@ -115,7 +116,9 @@ class Workers:
         worker = self._workers.get((namespace, name))
         if worker is None:
             task = asyncio.create_task(self._run(namespace, name), name=f"{self._kind.value.kind} {namespace}/{name}")
-            self._workers[namespace, name] = worker = _Worker(task)
+            self._workers[namespace, name] = worker = _Worker()
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
         worker.wake.set()
         if changed:
             worker.urgent = True
@@ -126,15 +129,15 @@ class Workers:
         self._leading = True
         try:
             while True:
-                await self._resync()
+                with cancellable():
+                    await self._resync()
                 await asyncio.sleep(self._resync_after)
         finally:
             self._leading = False
-            tasks = [worker.task for worker in self._workers.values()]
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
-            self._workers.clear()
+            try:
+                await stop(self._tasks)
+            finally:
+                self._workers.clear()
 
     async def _resync(self) -> None:
         uids: set[str] = set()
@@ -191,12 +194,13 @@ class Workers:
                     delay = LAST_RETRY
                 await asyncio.sleep(MIN_INTERVAL)
                 with contextlib.suppress(TimeoutError):
-                    await asyncio.wait_for(wake.wait(), max(delay - MIN_INTERVAL, 0.0))
+                    async with deadline(max(delay - MIN_INTERVAL, 0.0)):
+                        await wake.wait()
         finally:
             self._workers.pop((namespace, name), None)
             if self._kind is Kind.CLUSTER:
                 self._metrics.forget(namespace, name)
-            await reconciler.close()
+            await finish(reconciler.close())
 
     def _spread(self, delay: float, name: str) -> float:
         """Return the seconds until the next routine reconcile: longer with many clusters, and never the same."""
@@ -208,7 +212,8 @@ class Workers:
     async def _timed(self, reconciler: SupportsReconcile, namespace: str) -> float:
         started, outcome = time.perf_counter(), "failed"
         try:
-            delay = await reconciler.reconcile()
+            with cancellable():
+                delay = await reconciler.reconcile()
             outcome = "done"
             return delay
         finally:

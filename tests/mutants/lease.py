@@ -4,6 +4,14 @@ from tests.mutants.mutation import mutations
 
 ALL = (
     *mutations(
+        "cancellation.py",
+        ("a cancellation wins over an error", "raise asyncio.CancelledError from error", "raise"),
+    ),
+    *mutations(
+        "runtime/leading.py",
+        ("workers end with the Lease", "await _stop(serving)\n                    serving = []", "serving = []"),
+    ),
+    *mutations(
         "act/membership.py",
         (
             "a change starts only if the Lease lasts long enough",

@@ -12,7 +12,7 @@ from etcd_operator.runtime.http import serve
 from etcd_operator.runtime.metrics import Metrics
 
 
-async def ask(path: str, *, ready: bool = False) -> tuple[int, str, str]:
+async def ask(path: str, *, ready: bool = False, alive: bool = True) -> tuple[int, str, str]:
     """Return status code, text and content type of one response."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
@@ -20,7 +20,7 @@ async def ask(path: str, *, ready: bool = False) -> tuple[int, str, str]:
     if ready:
         event.set()
     async with (
-        serve(port, registry=Metrics().registry, ready=event),
+        serve(port, registry=Metrics().registry, ready=event, alive=lambda: alive),
         aiohttp.ClientSession() as session,
         session.get(f"http://127.0.0.1:{port}{path}") as response,
     ):
@@ -30,6 +30,10 @@ async def ask(path: str, *, ready: bool = False) -> tuple[int, str, str]:
 @pytest.mark.parametrize("ready", [True, False])
 async def test_the_liveness_probe_succeeds_before_and_after_the_operator_is_ready(*, ready: bool) -> None:
     assert (await ask("/livez", ready=ready))[:2] == (200, "ok")
+
+
+async def test_the_liveness_probe_fails_in_a_replica_that_neither_leads_nor_competes() -> None:
+    assert (await ask("/livez", ready=True, alive=False))[:2] == (503, "not competing for the Lease")
 
 
 async def test_the_readiness_probe_succeeds_once_the_operator_is_ready() -> None:

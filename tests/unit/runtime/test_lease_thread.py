@@ -13,7 +13,7 @@ from etcd_operator.kube.errors import Unreachable
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime import lease
 from etcd_operator.runtime.lease import DURATION, Leadership
-from etcd_operator.runtime.lease_thread import LeaseThread, Report, _renew
+from etcd_operator.runtime.lease_thread import ATTEMPT_WITHIN, LeaseThread, Report, _renew
 from etcd_operator.status.last_known import HighestRevisions
 from tests.unit.fakes import FakeClock, FakeKube
 from tests.unit.virtual_time import run
@@ -32,7 +32,7 @@ class Harness:
         self.kube, self.clock, self.renewed = FakeKube(), FakeClock(), threading.Event()
         self.thread: threading.Thread | None = None
         self.kube.before = self._before
-        self.lease = LeaseThread(connect=self._connect, make=self.leadership)
+        self.lease = LeaseThread(connect=self._connect, make=self.leadership, clock=self.clock)
 
     @property
     def holder(self) -> str:
@@ -125,6 +125,19 @@ async def test_a_lost_lease_is_taken_again_only_after_the_main_loop_has_learned_
             pass
         assert stand.lease.remaining() == DURATION
     await stand.lease.release()
+
+
+async def test_a_replica_competes_without_the_api_server_but_not_while_its_workers_hang(stand: Harness) -> None:
+    stand.kube.faults[None, None, None] = Unreachable("no answer")
+    stand.clock.advance(2 * ATTEMPT_WITHIN)
+    assert stand.lease.competes()
+    async with aclosing(stand.lease.hold()) as tries:
+        assert not await anext(tries)
+        assert stand.lease.competes()
+        stand.clock.advance(ATTEMPT_WITHIN + 1)
+        assert not stand.lease.competes()
+        assert not await anext(tries)
+        assert stand.lease.competes()
 
 
 async def test_the_lease_is_held_until_it_is_released(stand: Harness) -> None:
