@@ -16,6 +16,12 @@ import typer.main
 import yaml
 
 POD_COMMANDS = ("etcd_operator.startcheck", "etcd_operator.startcheck.publish")
+_SOURCES = (".", "backup", "plugin")
+_WITH_WORDS = (
+    *(f"etcd_operator.api.{name}" for name in ("conditions", "backup", "certificates", "restore", "user")),
+    "kubectl_etcd.prediction",
+)
+_MONITORING = Path("deploy/monitoring")
 _NOT_COMPARED = {"description", "properties", "items", "additionalProperties", "x-kubernetes-validations", "$ref"}
 
 
@@ -29,7 +35,7 @@ def of(checkout):
 
 def importing(checkout):
     """Return the environment in which Python prefers the packages of `checkout`."""
-    return {"PATH": os.defpath, "PYTHONPATH": f"{checkout}{os.pathsep}{checkout / 'backup'}"}
+    return {"PATH": os.defpath, "PYTHONPATH": os.pathsep.join(str(checkout / folder) for folder in _SOURCES)}
 
 
 def leaves(document, path=""):
@@ -63,6 +69,11 @@ def _schemas():
     for crd, version in _versions():
         yield from _fields(version["schema"]["openAPIV3Schema"], f"{crd['names']['kind']}/{version['name']}")
     yield from _fields(json.loads(Path("deploy/chart/values.schema.json").read_text()), "values")
+    if _MONITORING.exists():
+        schema = json.loads((_MONITORING / "values.schema.json").read_text())
+        for name, definition in schema.pop("definitions").items():
+            yield from _fields(definition, f"monitoring#{name}")
+        yield from _fields(schema, "monitoring")
 
 
 def _resources():
@@ -78,9 +89,40 @@ def _values():
     return (path for path, _ in leaves(values, "values"))
 
 
+def _monitoring():
+    if not _MONITORING.exists():
+        return
+    yield from (path for path, _ in leaves(yaml.safe_load((_MONITORING / "values.yaml").read_text()), "monitoring"))
+    generated = _MONITORING / "generated"
+    for group in yaml.safe_load((generated / "rules.yaml").read_text())["groups"]:
+        for rule in group["rules"]:
+            yield from _rule(rule)
+    for step in yaml.safe_load((generated / "members.yaml").read_text())["relabelings"]:
+        if not (label := step.get("targetLabel", "__")).startswith("__"):
+            yield f"members have the label {label} {step.get('replacement', '')}".strip()
+    for file in generated.glob("*.json"):
+        dashboard = json.loads(file.read_text())
+        yield (name := f"dashboard {dashboard['uid']}")
+        yield from (f"{name} ${variable['name']}" for variable in dashboard["templating"]["list"])
+
+
+def _rule(rule):
+    """Yield the name of an alert or a recorded series, and its labels: its own and those of its first aggregation."""
+    yield (name := f"alert {rule['alert']}" if "alert" in rule else f"series {rule['record']}")
+    yield from (f"{name} has the label {label}={value}" for label, value in rule.get("labels", {}).items())
+    if found := re.search(r"\bby \(([^)]*)\)", rule["expr"]):
+        yield from (f"{name} has the label {label.strip()}" for label in found[1].split(","))
+
+
+def _keys():
+    """Yield the keys of labels and annotations. A test makes sure that their page is complete."""
+    if (page := Path("docs/reference/labels.md")).exists():
+        yield from (f"key {key}" for key in re.findall(r"etcd-operator\.dev/[a-z-]+", page.read_text()))
+
+
 def _exists(module):
-    path = Path(*module.split("."))
-    return any(place.is_dir() or place.with_suffix(".py").exists() for place in (path, "backup" / path))
+    places = (Path(folder, *module.split(".")) for folder in _SOURCES)
+    return any(place.is_dir() or place.with_suffix(".py").exists() for place in places)
 
 
 def _module(*names):
@@ -125,6 +167,9 @@ def _commands():
             yield f"etcd-backup exits with {error.exit_code} for {error.reason}"
     if _exists("kubectl_etcd"):
         yield from _command(_module("kubectl_etcd.cli").app, "kubectl-etcd")
+        prediction = _module("kubectl_etcd.prediction")
+        for outcome in prediction.Outcome:
+            yield f"kubectl-etcd what-if {'succeeds' if outcome in prediction.HARMLESS else 'fails'} for {outcome}"
     for module in filter(_exists, POD_COMMANDS):
         usage = subprocess.run([sys.executable, "-m", module, "--help"], capture_output=True, text=True, check=True)
         yield from (f"{module} {flag}" for flag in re.findall(r"(?<![\w-])--[a-z][a-z-]*[a-z]\b(?!-)", usage.stdout))
@@ -133,7 +178,7 @@ def _commands():
 
 
 def _words():
-    for module in filter(_exists, ("etcd_operator.api.conditions", "etcd_operator.api.backup")):
+    for module in filter(_exists, _WITH_WORDS):
         for name, words in vars(_module(module)).items():
             if isinstance(words, type) and issubclass(words, Enum):
                 yield from (f"{name} {word.value}" for word in words)
@@ -141,5 +186,5 @@ def _words():
 
 
 if __name__ == "__main__":
-    names = {*_resources(), *_values(), *_metrics(), *_commands()}
-    json.dump({"schemas": dict(_schemas()), "names": sorted(names), "words": sorted(_words())}, sys.stdout)
+    names = {*_resources(), *_values(), *_metrics(), *_commands(), *_monitoring(), *_keys()}
+    json.dump({"schemas": dict(_schemas()), "names": sorted(names), "words": sorted(set(_words()))}, sys.stdout)

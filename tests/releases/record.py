@@ -1,4 +1,4 @@
-"""Records the interface and the backups of a release: `python -m tests.releases.record COMMIT`."""
+"""Records what a release offers and writes: `python -m tests.releases.record COMMIT`."""
 
 import shutil
 import sys
@@ -7,7 +7,8 @@ from tempfile import TemporaryDirectory
 
 from etcd_backup.location import Location
 from etcd_backup.store import Store
-from tests.releases import backups, interface
+from tests.integration.apiserver import ApiServer
+from tests.releases import backups, interface, manifests, plugin
 from tests.releases.release import Release
 
 
@@ -15,8 +16,17 @@ def record(release, work):
     """Record `release`. `work` is an empty folder."""
     checkout = release.extract(work / "checkout")
     release.write("interface.json", interface.of(checkout))
-    if not (checkout / "backup").exists():
-        return
+    (work / "apiserver").mkdir()
+    with ApiServer.built(work / "apiserver") as server:
+        manifests.install_definitions(server, checkout)
+        release.write("examples.json", manifests.examples(server, checkout))
+        if (checkout / "plugin").exists():
+            release.write("plugin.json", plugin.answers(server, checkout, release))
+    if (checkout / "backup").exists():
+        _record_backups(release, checkout, work)
+
+
+def _record_backups(release, checkout, work):
     (work / "server").mkdir()
     with backups.store_server(work / "server") as server:
         agent = backups.Agent(checkout, Location(server.bucket, "recorded", server.url), work)

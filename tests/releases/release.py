@@ -52,3 +52,8 @@ class Release:
 
 RELEASES = tuple(Release(manifest.parent.name) for manifest in sorted(FOLDER.glob("*/manifest.yaml")))
 FORMAT_1 = Release("35b41e2")
+
+
+def having(name):
+    """Return the releases of which this file or folder is recorded."""
+    return [release for release in RELEASES if (release.folder / name).exists()]

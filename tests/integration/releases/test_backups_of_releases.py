@@ -10,9 +10,7 @@ from etcd_backup.store import Store
 from tests.integration.backup import etcd_process
 from tests.releases.backups import DATA, Agent, fields, store_server
 from tests.releases.interface import leaves
-from tests.releases.release import RELEASES, ROOT
-
-WITH_BACKUPS = [release for release in RELEASES if (release.folder / "store").exists()]
+from tests.releases.release import ROOT, having
 
 
 @pytest.fixture(scope="module")
@@ -27,7 +25,7 @@ def saved(server, tmp_path_factory):
     return Agent(ROOT, Location(server.bucket, "today", server.url), tmp_path_factory.mktemp("save")).save()
 
 
-@pytest.mark.parametrize("release", WITH_BACKUPS, ids=str)
+@pytest.mark.parametrize("release", having("store"), ids=str)
 def test_the_backups_of_a_release_open_whole_and_each_report_has_its_fields(release, server, saved, tmp_path):
     location, folder = Location(server.bucket, release.commit, server.url), release.folder / "store"
     store = Store(location)

@@ -28,7 +28,7 @@ def current():
 
 
 @each_release
-def test_no_resource_value_metric_command_flag_or_exit_code_is_gone(release, current):
+def test_no_resource_value_metric_alert_dashboard_command_flag_or_exit_code_is_gone(release, current):
     assert sorted(set(release.read("interface.json")["names"]) - set(current["names"])) == []
 
 
@@ -43,7 +43,7 @@ def test_no_condition_phase_reason_or_step_is_gone(release, current):
 
 
 @each_release
-def test_the_crds_and_the_chart_accept_every_field_with_the_same_default(release, current):
+def test_the_crds_and_the_charts_accept_every_field_with_the_same_default(release, current):
     then, now = release.read("interface.json")["schemas"], current["schemas"]
     assert sorted(then.keys() - now.keys()) == []
     stricter = [
