@@ -14,9 +14,11 @@ from etcd_operator.etcd.versions import parse_version
 from etcd_operator.observe import parse
 from etcd_operator.plan.check import ConflictingPlansError
 from etcd_operator.plan.disruptions import disruptions
+from etcd_operator.plan.facts import space
+from etcd_operator.plan.facts.credentials import unusable_cas
 from etcd_operator.plan.facts.restarts import next_restart
 from etcd_operator.record import read_record
-from etcd_operator.resources import admitted, names
+from etcd_operator.resources import admitted, names, settings
 from etcd_operator.resources.authorities import read_authorities
 from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.quantity import whole_number
@@ -37,10 +39,13 @@ _OF_OBJECTS = (
 )
 """Their arguments are Kubernetes objects or parts of them. The simulated API server never changes one in place."""
 
-_OF_OBSERVATIONS = (read_authorities, warnings, health.health, health.members, disruptions, next_restart)
+_OF_OBSERVATIONS = (
+    *(read_authorities, warnings, health.health, health.members),
+    *(disruptions, next_restart, unusable_cas, space.need, space.databases),
+)
 """A reconcile calls these several times with the same frozen arguments."""
 
-_OF_VALUES = (whole_number, parse_version, names.member_of, names.peer_url)
+_OF_VALUES = (whole_number, parse_version, names.member_of, names.peer_url, settings.pin_of, settings.made_of)
 
 
 @contextmanager
@@ -50,6 +55,7 @@ def cached(*, plans: bool = True) -> Iterator[None]:
         **{function: _by_identity(function, size=2000) for function in _OF_OBJECTS},
         **{function: _by_identity(function, size=20) for function in _OF_OBSERVATIONS},
         **{function: lru_cache(maxsize=2000)(function) for function in _OF_VALUES},
+        settings.changed_since: _by_equality(settings.changed_since),
     }
     by_id = {id(function): cache for function, cache in faster.items()}
     modules = [
@@ -79,6 +85,18 @@ def _by_identity(function: Callable[..., Any], *, size: int) -> Callable[..., An
                 results.clear()
             found = results[key] = arguments, function(*arguments)  # keeps them alive, so that no other gets their IDs
         return found[1]
+
+    return once
+
+
+def _by_equality(function: Callable[[str, Any], Any]) -> Callable[[str, Any], Any]:
+    """Return `function` with its last result for each text. Its second argument can be compared, but not hashed."""
+    results: dict[str, tuple[object, Any]] = {}
+
+    def once(text: str, value: object) -> Any:
+        if text not in results or results[text][0] != value:
+            results[text] = value, function(text, value)
+        return results[text][1]
 
     return once
 

@@ -191,8 +191,9 @@ class Etcd:
         leader = self._leader(process.data.cluster_id)
         if leader is None:
             return None
-        heard = {leader.pod, *(follower.pod for follower in self.followers(leader))}
-        return leader if process.pod in heard else None
+        is_linked = frozenset((leader.pod, process.pod)) in self.links
+        follows = is_linked and leader.data.log.member(process.data.member_id) is not None
+        return leader if process.pod == leader.pod or follows else None
 
     def put(self, process: Process, key: bytes, value: bytes) -> bool:
         """Write through a member, and return whether the write is acknowledged.
@@ -286,7 +287,9 @@ class Etcd:
         leader = None if lead is None else self.processes[lead.pod]
         if leader is None or not leader.data.votes:
             return None
-        return leader if 1 + len(self._voters(leader)) >= leader.data.log.quorum else None
+        log, own = leader.data.log, leader.pod
+        linked = (one for pod, one in self.processes.items() if frozenset((own, pod)) in self.links)
+        return leader if 1 + sum(one.data.member_id in log.voters for one in linked) >= log.quorum else None
 
     def _voters(self, process: Process) -> list[Process]:
         """Return the other voters in the process's own log to which it is connected."""

@@ -149,7 +149,7 @@ def _writes_safely(world: World, call: Call, *, late: bool) -> None:
 def _stops_for_restore(world: World, call: Call) -> bool:
     """Return whether the Pod is one of a restore, or the status says that a restore or a rollback stops the member."""
     is_held = bool(world.lineage.put_back) and (
-        call.name not in world.lineage.put_back or call.name in world.record.held
+        call.name not in world.lineage.put_back or call.name in world.record.held or world.server.has_policy
     )
     return is_held or world.record.is_fenced or restores(world.server.get(call.kind, call.namespace, call.name))
 

@@ -20,6 +20,7 @@ from etcd_operator.resources.kinds import Kind
 from tests.simulation import invariants, lockouts, own_certificates, restore_requests, restores, volume_changes
 from tests.simulation.invariants import is_ready, require
 from tests.simulation.prepare import prepare_process
+from tests.simulation.restore_pods import restores as is_of_restore
 from tests.simulation.scenario import Scenario, nothing, spec
 from tests.simulation.walk import reasons, requests, truthful, user
 from tests.simulation.walk.actions import ACTIONS
@@ -27,14 +28,11 @@ from tests.simulation.walk.witness import Witness
 from tests.simulation.world import World
 from tests.spec import restore_settings
 
-LONGEST = 500
+LONGEST = 400
 """Ticks within which a cluster must come to rest. Five members may be replaced, and restarted several times."""
 
-_PAUSES = (timedelta(seconds=6), timedelta(seconds=70))
-"""How far time jumps when nothing changes: past etcd's health interval, then past `replaceAfter` and any backoff."""
-
-_LONG_PAUSE = timedelta(minutes=11)
-"""The operator's longest wait outside a schedule is ten minutes."""
+_SECONDS, _MINUTE, _LONGEST_WAIT = timedelta(seconds=6), timedelta(seconds=70), timedelta(minutes=11)
+"""Time jumps past etcd's health interval, past `replaceAfter` and any backoff, and past the repeat of a comparison."""
 
 _ADVICE_LIMIT = 10
 
@@ -135,14 +133,9 @@ class Cluster:
     def settle(self, *, patiently=True):
         """Tick until nothing changes for a minute or, `patiently`, for longer than the operator ever waits."""
         world, last = self.world, self.world.ticks + LONGEST
-        self._calm_down(_PAUSES, last)
-        while patiently and not self._is_done():
-            before = self._summary()
-            world.server.now += _LONG_PAUSE
-            self._calm_down((), last)
-            if self._summary() == before:
-                break
-            self._calm_down(_PAUSES, last)
+        self._calm_down(last)
+        while any(self._gets_on_after(pause, last) for pause in self._pauses(patiently=patiently)):
+            pass
         if world.cluster is not None and not world.operator_down and not world.server.has_policy:
             invariants.check_at_rest(world)
             truthful.is_green_only_if_true(world, world.status)
@@ -171,33 +164,47 @@ class Cluster:
         if not self.blockers:
             truthful.is_as_specified(self.world)
 
-    def _calm_down(self, pauses, last):
-        """Tick until nothing changes, not even after each of the pauses."""
-        world, left = self.world, list(pauses)
+    def _calm_down(self, last):
+        """Tick until nothing changes."""
+        world = self.world
         while True:
             plan = world.status.get("plan", {})
             require(world, world.ticks < last, f"L1: never comes to rest: {plan.get('action')}: {plan.get('message')}")
             self.tick()
-            if not world.unchanged_ticks or (not world.requeue_after and world.unchanged_ticks < 3):
-                left = list(pauses)
-            elif left:
-                world.server.now += left.pop(-1 if self._is_done() else 0)
-                left = [] if self._is_done() else left
-            else:
+            if world.unchanged_ticks > (0 if world.requeue_after else 1):
                 return
+
+    def _pauses(self, *, patiently):
+        """Return the jumps of time that may end a wait. Without them, most ticks would be idle."""
+        if self._is_done():
+            return (_MINUTE,) if patiently else ()
+        return (*(() if self.blockers else (_SECONDS,)), _MINUTE, *((_LONGEST_WAIT,) if patiently else ()))
+
+    def _gets_on_after(self, pause, last):
+        before = self._summary()
+        self.world.server.now += pause
+        self._calm_down(last)
+        return self._summary() != before
 
     def _is_done(self):
         """Return whether the status says that the operator waits for nothing."""
         status = self.world.status
         is_stable = status.get("plan", {}).get("action") == "Stable" and status["phase"] == "Running"
-        return is_stable and "rotation" not in status.get("certificates", {})
+        return is_stable and "rotation" not in status.get("certificates", {}) and not self.world.nodes.silent
 
     def _summary(self):
-        """Return what changes if the operator gets on, but not if it only repeats a backup or a comparison."""
-        status = self.world.status
-        pods = [pod["metadata"]["uid"] for pod in self.world.server.list(Kind.POD)]
-        stage = status.get("certificates", {}).get("rotation", {}).get("stage")
-        return pods, status.get("plan", {}).get("action"), status.get("membership"), stage, self.reasons
+        """Return what changes if anything gets on, but not if the operator only repeats an attempt or a backup."""
+        status, server = self.world.status, self.world.server
+        pods = (pod for pod in server.list(Kind.POD) if not is_of_restore(pod))
+        return (
+            [(pod["metadata"]["uid"], _is_changing(pod)) for pod in pods],
+            [node["status"] for node in server.list(Kind.NODE)],
+            [body.get("status", {}).get("phase") for body in server.list(Kind.RESTORE)],
+            status.get("plan", {}).get("action"),
+            status.get("membership"),
+            status.get("certificates", {}).get("rotation", {}).get("stage"),
+            self.reasons,
+        )
 
     def _always(self, world):
         self.witness.follow(world)
