@@ -9,6 +9,7 @@
 | M5 | a member restarts for a defragmentation only while all voters are healthy, and none is a learner or leaves |
 """
 
+from etcd_operator.record import read_record
 from etcd_operator.resources.kinds import Kind
 from tests.simulation.actual_state import actual_state
 from tests.simulation.changes import Add, Change, Compact, Disarm, Remove
@@ -29,7 +30,8 @@ def check_call(world, call):
 
 def _flaw(world, member):
     claim = world.server.find(Kind.CLAIM, NAMESPACE, member)
-    database = claim and world.etcd.databases.get(claim["metadata"]["uid"])
+    uid = claim and claim["metadata"]["uid"]
+    database = world.etcd.databases.get(uid) if uid in world.etcd.volumes else None
     return database.flaw if database else ""
 
 
@@ -53,8 +55,9 @@ def _check_change(world, change):
 def _check_deletion(world, call):
     record, known = world.record, actual_state(world)
     if call.kind is Kind.CLAIM:
-        is_ours = call.name in world.history.voted and _flaw(world, call.name)
-        require(world, not is_ours, f"M1: deletes the claim of a damaged member: {call}")
+        found = (read_record(status).maintenance.hashes.damaged for status in world.statuses)
+        is_known = any(call.name in damaged for damaged in found) and _flaw(world, call.name)
+        require(world, not is_known, f"M1: deletes the claim of a damaged member: {call}")
     turn = record.maintenance.turn
     if call.kind is Kind.POD and turn is not None and call.name == turn.member and call.name in known.healthy:
         calm = known.healthy >= set(record.voters) and not (known.learners or record.removing)

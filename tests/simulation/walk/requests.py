@@ -16,6 +16,7 @@ from tests.simulation.kubernetes import merged
 from tests.simulation.lineage import owed
 from tests.simulation.restore_pods import LATEST_PATH
 from tests.simulation.scenario import NAME, NAMESPACE
+from tests.simulation.storage import STANDARD
 from tests.simulation.triggers import at_once
 from tests.simulation.walk import truth
 from tests.simulation.walk.actions import action
@@ -87,6 +88,12 @@ def volume_size(cluster, size):
 
 
 @action()
+def allow_expansion(cluster):
+    """An administrator lets the volumes of the default StorageClass grow."""
+    cluster.world.server.patch(Kind.STORAGE_CLASS, "", STANDARD, {"allowVolumeExpansion": True})
+
+
+@action()
 def replace_volumes(cluster):
     return change(cluster, {"storage": {"resize": "Replace"}})
 
@@ -113,7 +120,7 @@ def maintenance(cluster, kind):
 
 @action(True, False)
 def schedule(cluster, hourly):
-    return change(cluster, {"backup": backup_settings() if hourly else None})
+    return change(cluster, {"backup": backup_settings(restoreTest="Never") if hourly else None})
 
 
 @action(True, True, False, weight=2)
