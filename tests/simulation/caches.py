@@ -17,6 +17,7 @@ from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.facts import space
 from etcd_operator.plan.facts.credentials import unusable_cas
 from etcd_operator.plan.facts.restarts import next_restart
+from etcd_operator.plan.state import ClusterState
 from etcd_operator.record import read_record
 from etcd_operator.resources import admitted, names, settings
 from etcd_operator.resources.authorities import read_authorities
@@ -66,6 +67,7 @@ def cached(*, plans: bool = True) -> Iterator[None]:
             for name, value in list(vars(module).items()):
                 if id(value) in by_id:
                     patches.setattr(module, name, by_id[id(value)])
+        patches.setattr(ClusterState, "spec_of", _by_identity(ClusterState.spec_of, size=50))
         if plans:
             patches.setattr(cluster, "plan", _once_per_observation(cluster.plan))
         yield

@@ -35,11 +35,10 @@ _RESIZE_PENDING = "Waiting for user to (re-)start a pod to finish file system re
 def collect_garbage(server: ApiServer) -> None:
     """Delete objects whose owners are all gone."""
     alive = {body["metadata"]["uid"] for body in server.objects.values()}
-    for kind, namespace, name in list(server.objects):
-        body = server.find(kind, namespace, name)
-        owners = [] if body is None else body["metadata"].get("ownerReferences", [])
-        if owners and not any(owner["uid"] in alive for owner in owners):
-            server.delete(kind, namespace, name)
+    for key, body in list(server.objects.items()):
+        owners = body["metadata"].get("ownerReferences")
+        if owners and owners[0]["uid"] not in alive and not any(owner["uid"] in alive for owner in owners):
+            server.delete(*key)
 
 
 def release_claims(server: ApiServer, etcd: Etcd) -> None:

@@ -100,9 +100,9 @@ class ApiServer:
             for (other, place, _), body in self.objects.items()
             if other is kind and (namespace is None or namespace == place)
         ]
-        for key, value in _pairs(labels):
+        for key, value in _pairs(labels) if labels else ():
             found = [body for body in found if body["metadata"].get("labels", {}).get(key) == value]
-        for path, value in _pairs(fields):
+        for path, value in _pairs(fields) if fields else ():
             found = [body for body in found if _at(body, path) == value]
         return found
 

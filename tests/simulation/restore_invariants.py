@@ -158,5 +158,6 @@ def _ends_truthfully(world: World, call: Call) -> None:
         spec = lineage.asked[uid]
         other = hex_id(spec.cluster_id) != lineage.cluster_id or lineage.running not in {"", uid}
         needless = spec.uses_own_volumes and actual_state(world).agreed
+        needless = needless and not ("CORRUPT" in world.etcd.alarms and spec.source.volumes.claim_name)
         right = uid not in lineage.completed and (other or needless)
         require(world, right, f"R6: {call.name} is Rejected: {call.body['status'].get('message')}")

@@ -253,13 +253,15 @@ def copy(cluster):
 
 
 def _outdated_copies(cluster):
-    """Return the UIDs of the voters' claims by name, if all have a copy that the operator can tell from them.
+    """Return the UIDs of the voters' claims by name, if the operator can tell their copies from them.
 
-    That takes a higher revision that it has seen. A history has one such accident.
+    That takes a higher revision that it has seen. A history has one such accident. The copies are of a cluster of the
+    same size, because the simulated etcd can't have two leaders with one cluster ID.
     """
     world, found = cluster.world, truth.volumes(cluster.world)
     uids = {name: found[name].uid for name in world.members if name in found and found[name].uid in world.copies}
-    if cluster.witness.put_back or world.record.in_place or not uids or len(uids) < len(world.members):
+    sizes = {len(world.copies[uid].log.voters) for uid in uids.values()}
+    if cluster.witness.put_back or world.record.in_place or sizes != {len(world.members)}:
         return {}
     seen = json.loads(world.lease).get(world.cluster["metadata"]["uid"], [0])[0]
     return uids if all(seen > world.copies[uid].log.revision for uid in uids.values()) else {}
@@ -292,7 +294,7 @@ def put_one_back(cluster, number):
     world, uids = cluster.world, _outdated_copies(cluster)
     if not uids:
         return False
-    name = world.members[number % len(uids)]
+    name = list(uids)[number % len(uids)]
     pod = world.server.find(Kind.POD, NAMESPACE, name)
     if pod is None:
         return False
@@ -312,6 +314,17 @@ def wait(cluster, ticks):
     """The operator reconciles so many times, and the application writes once."""
     cluster.tick(ticks)
     cluster.write()
+
+
+@action()
+def learner_runs(cluster):
+    """The operator reconciles until a learner runs, if a member is about to join."""
+    world = cluster.world
+    for _ in range(15 if len(world.members) < world.replicas else 0):
+        world.tick()
+        if any(process.learns for process in world.etcd.processes.values()):
+            return True
+    return False
 
 
 @action(weight=4)

@@ -65,6 +65,7 @@ class Cluster:
     done: set[str] = field(default_factory=set)
     deleted_spec: dict | None = None
     _number: int = 0
+    _certificates: tuple = ()
 
     def __post_init__(self):
         self.world.scenario = replace(self.world.scenario, always=self._always, each_call=self._each_call)
@@ -150,8 +151,8 @@ class Cluster:
         if not self.world.replicas:
             self.do("replicas", 3)
             self.settle()
-        if self.world.set_back and not self._is_done():  # times that Kubernetes has written are in the future
-            self.world.server.now += self.world.set_back
+        if self.world.set_back and not self._is_done() and not self.world.record.rolled_back:
+            self.world.server.now += self.world.set_back  # times that Kubernetes has written are in the future
             self.settle()
         tried = set()
         for _ in range(_ADVICE_LIMIT):
@@ -208,7 +209,14 @@ class Cluster:
 
     def _always(self, world):
         self.witness.follow(world)
-        lockouts.nobody_is_locked_out(world)
+        running = [
+            (one.pod, one.peer_trust, one.client_trust, world.etcd.files[one.pod])
+            for one in world.etcd.processes.values()
+        ]
+        checked = (running, world.server.list(Kind.SECRET), world.server.now.replace(second=0))
+        if checked != self._certificates:
+            lockouts.nobody_is_locked_out(world)
+            self._certificates = checked
 
     def _each_call(self, world, call):
         self.witness.check_call(world, call)

@@ -8,6 +8,8 @@ from tests.simulation.walk.cluster import Setup, new_cluster
 
 _ROLLBACK = (("put back", 2), ("settle",), ("others start",))
 _KNOWN_DAMAGE = (("damage", "follower"), ("hours", 25), ("settle",))
+_OLD_COPIES = (("hours", 2), ("wait", 2), ("hours", 2), ("wait", 2))
+_BEST_IS_OFF = (("slow", 2), ("write", 3), ("node off", 0), ("put one back", 1))
 _NO_REPAIR = {"maintenance": "no repair"}
 
 PROCESSES = (
@@ -19,6 +21,7 @@ PROCESSES = (
     ({}, [("restore", "backup"), ("wait", 14), ("cancel",)], 6),
     ({}, [("restore", "backup"), ("wait", 12), ("lose", 0)], 6),
     ({}, [("restore", "backup paused"), ("settle",)], 1),
+    ({}, [("restore", "backup paused"), ("settle",), ("rotate",), ("defragment",), ("settle",)], 1),
     ({}, [("node off", 0), ("restore", "backup"), ("settle",), ("stopped nodes",), ("settle",), ("nodes on",)], 3),
     ({}, [("lose", 0), ("lose", 1), ("settle",), ("restore", "printed")], 25),
     ({"version": "3.5"}, [("version", "3.6")], 20),
@@ -40,7 +43,12 @@ PROCESSES = (
     ({"auth": False}, [("user", "add shop"), ("auth", True)], 4),
     ({"auth": True}, [("user", "add shop"), ("settle",), ("user", "rotate shop")], 3),
     ({"replicas": 1}, [("replicas", 3)], 14),
-    ({"replicas": 1}, [("replicas", 3), ("wait", 6), ("damage", "learner")], 2),
+    ({"replicas": 1}, [("replicas", 3), ("learner runs",), ("damage", "learner")], 2),
+    (
+        {"replicas": 1, "maintenance": "on"},
+        [("replicas", 3), ("learner runs",), ("damage", "learner"), ("container", 0)],
+        4,
+    ),
     ({"replicas": 3}, [("replicas", 5), ("wait", 5), ("replicas", 3)], 3),
     ({"replicas": 3}, [("replicas", 1)], 10),
     ({}, [("replicas", 0), ("settle",)], 1),
@@ -50,8 +58,11 @@ PROCESSES = (
     ({"replicas": 3}, _ROLLBACK, 6),
     ({"replicas": 3}, [*_ROLLBACK, ("settle",), ("accept",)], 6),
     ({"replicas": 3}, [*_ROLLBACK, ("settle",), ("delete cluster", "background")], 4),
+    ({"replicas": 3}, [*_ROLLBACK, ("settle",), ("accept",), ("wait", 1), ("lose", 0), ("lose", 1)], 3),
+    ({"replicas": 3, "maintenance": "on"}, [("damage", 2), ("alarm",), ("settle",), *_ROLLBACK], 6),
     ({}, [("hours", 5), ("write", 1), ("wait", 1), ("put back", 5), ("clock back", 3)], 8),
-    ({}, [("wait", 1), ("hours", 2), ("settle",), ("slow", 1), ("write", 3), ("put one back", 2)], 3),
+    ({}, [*_OLD_COPIES, ("slow", 1), ("write", 3), ("put one back", 2)], 3),
+    ({"replicas": 3}, [*_OLD_COPIES, *_BEST_IS_OFF, ("settle",), ("restore", "printed")], 8),
     ({}, [("delete cluster", "foreground"), ("settle",), ("create cluster",)], 3),
     ({"ready": False}, [], 10),
     ({"ready": False, "from_backup": True, "version": "3.6"}, [], 18),

@@ -94,6 +94,7 @@ CHECKS = {
     BlockReason.QUORUM: _lacks_healthy_voters,
     BlockReason.DATA_LOST: _has_lost_data,
     BlockReason.DATA_CORRUPTED: _has_lost_data,
+    BlockReason.VOLUME_CHECK_PENDING: _has_lost_data,
     BlockReason.VOLUME_UNAVAILABLE: _has_lost_data,
     BlockReason.UNSCHEDULABLE: _has_lost_data,
     BlockReason.CRASHING: _crashes,
