@@ -21,6 +21,7 @@ SLOW_FILES = (
     "tests/integration/test_installs.py",
     "e2e/scenarios/test_plugin.py",
     "e2e/scenarios/test_plugin_what_if.py",
+    "e2e/scenarios/test_cert_manager.py",
     "e2e/scenarios/test_ca_rotation.py",
     "e2e/scenarios/test_users.py",
     "e2e/scenarios/test_restore.py",

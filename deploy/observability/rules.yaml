@@ -201,14 +201,19 @@ groups:
           summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has older data than it had before."
       - alert: EtcdCertificateExpiry
         expr: |
-          min by (namespace, cluster, certificate) (etcd_operator_cluster_certificate_expiry_timestamp_seconds)
-          - time() < 30 * 86400
+          min by (namespace, cluster, certificate) (etcd_operator_cluster_certificate_warning_timestamp_seconds)
+          <= time()
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: >-
-            The certificate {{ $labels.certificate }} of {{ $labels.namespace }}/{{ $labels.cluster }} expires within
-            30 days.
+            The certificate {{ $labels.certificate }} of {{ $labels.namespace }}/{{ $labels.cluster }} expires soon.
+      - alert: EtcdConnectionsFail
+        expr: max by (namespace, cluster) (etcd_operator_cluster_members_failing_connections) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "New connections to members of {{ $labels.namespace }}/{{ $labels.cluster }} fail."
 
   - name: etcd-backups
     rules:

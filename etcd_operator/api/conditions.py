@@ -25,7 +25,10 @@ class Word(StrEnum):
 class ConditionType(Word):
     """The conditions. They are `Unknown` while the operator can't reach the members."""
 
-    AVAILABLE = "Available", "A quorum is healthy, the client Service has a ready member, and etcd accepts writes."
+    AVAILABLE = (
+        "Available",
+        "A quorum is healthy, a ready member of the client Service accepts new connections, and etcd accepts writes.",
+    )
     HAS_QUORUM = (
         "HasQuorum",
         "A quorum of voters is healthy, and no restore keeps clients out. Page someone for the reason `NoQuorum`.",
@@ -136,6 +139,7 @@ class Reason(Word):
     QUORUM_HEALTHY = "QuorumHealthy", "A quorum of voters is healthy."
     NO_QUORUM = "NoQuorum", "Too few voters are healthy."
     NO_READY_MEMBER = "NoReadyMember", "The client Service has no ready member."
+    CONNECTIONS_FAIL = "ConnectionsFail", "New connections to members fail, although existing ones work."
     MEMBERS_UNREACHABLE = "MembersUnreachable", "No member responds to the operator."
     HIBERNATED = "Hibernated", "`spec.replicas` is 0."
     ALL_HEALTHY = "AllMembersHealthy", "All members are healthy."
@@ -185,7 +189,7 @@ class WarningReason(Word):
     KNOWN_DEFECT = "KnownDefect", "Members run a release of etcd with a known defect that affects data."
     PERMISSIONS_BYPASSABLE = "PermissionsBypassable", "Members run a release of etcd whose permissions can be bypassed."
     EARLIER_BACKUPS = "EarlierBackups", "The store has backups of an earlier cluster with this name."
-    CA_EXPIRING = "CAExpiring", "A CA, or the server certificate from your Secret, expires soon."
+    CA_EXPIRING = "CAExpiring", "A CA or a certificate expires soon, and hasn't been renewed."
     CA_ROTATION_WAITING = "CARotationWaiting", "A rotation waits until a user confirms that applications have reloaded."
     BACKUPS_LOST = "BackupsLost", "Backups were deleted, changed or archived in the store."
     BACKUP_KEYS_CHANGED = "BackupKeysChanged", "Some backups need a private key of earlier recipients."

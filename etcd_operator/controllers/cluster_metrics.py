@@ -13,13 +13,11 @@ from etcd_operator.api.backup import RestoreTests
 from etcd_operator.api.conditions import ConditionType
 from etcd_operator.etcd.client import CORRUPT, NO_SPACE
 from etcd_operator.observation import Unknown
-from etcd_operator.pki import expires_at
 from etcd_operator.plan.facts.space import DAY
 from etcd_operator.resources import admitted
-from etcd_operator.resources.names import Identity
-from etcd_operator.resources.secret import CERTIFICATE, PEER_CERTIFICATE, SERVER_CERTIFICATE
 from etcd_operator.status import health
 from etcd_operator.status.backups import backup_health
+from etcd_operator.status.expiry import expiries
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -108,6 +106,7 @@ def _of_status(metrics: Metrics, observed: Observation, status: Json) -> Samples
     yield from (((metrics.warning, each["reason"]), 1) for each in status.get("warnings", ()))
     phases = Counter(member["phase"] for member in status["members"])
     yield from (((metrics.members, name), count) for name, count in phases.items())
+    yield (metrics.failing_connections,), sum(bool(view.connection_problem) for view in observed.etcd.views.values())
     state = health.health(observed)
     known = state.has_quorum is not None
     if known and observed.cluster.record.bootstrapped and not health.is_hibernated(observed, state):
@@ -143,19 +142,11 @@ def _of_maintenance(metrics: Metrics, observed: Observation) -> Samples:
 
 
 def _of_certificates(metrics: Metrics, observed: Observation) -> Samples:
-    cluster = observed.cluster
-    identity, members = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), cluster.record.all_members
-    for kind, names, key in (
-        ("peer-ca", (identity.peer_ca_secret,), CERTIFICATE),
-        ("client-ca", (identity.client_ca_secret,), CERTIFICATE),
-        ("client", (identity.client_secret,), CERTIFICATE),
-        ("operator", (identity.operator_secret,), CERTIFICATE),
-        ("peer", members, PEER_CERTIFICATE),
-        ("server", members, SERVER_CERTIFICATE),
-    ):
-        secrets = (observed.secrets[name].data for name in names if name in observed.secrets)
-        ends = (end.timestamp() for data in secrets if key in data and (end := expires_at(data[key])))
-        yield (metrics.certificate_expiry, kind), min(ends, default=None)
+    found = list(expiries(observed))
+    for kind in {each.kind for each in found}:
+        of_kind = [each for each in found if each.kind == kind]
+        yield (metrics.certificate_expiry, kind), min(each.expires_at for each in of_kind).timestamp()
+        yield (metrics.certificate_warning, kind), min(each.warns_at for each in of_kind).timestamp()
 
 
 def _of_backups(metrics: Metrics, observed: Observation) -> Samples:

@@ -149,6 +149,14 @@ class EtcdClient(Protocol):
         """
         ...
 
+    async def connection_problem(self, at: Endpoint, *, within: float) -> str | None:
+        """Return why new connections to the member keep failing; None if they don't. Never raises.
+
+        All other calls reuse a connection, which outlives an expired certificate or a key that etcd can't read. The
+        check isn't made at every call.
+        """
+        ...
+
     async def member_list(self, at: Endpoint, *, within: float) -> MemberList:
         """Return the member list, confirmed by a quorum (linearizable)."""
         ...

@@ -1,6 +1,7 @@
 """Implements `EtcdClient` with one gRPC channel per member, which is reused between reconciles."""
 
 import asyncio
+import time
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from http import HTTPStatus
@@ -15,11 +16,25 @@ from etcd_operator.etcd import rpc_pb2
 from etcd_operator.etcd.auth import AuthChange, AuthStatus, Permission
 from etcd_operator.etcd.auth_messages import names_of, permission_of, request_for
 from etcd_operator.etcd.client import Endpoint, KeyspaceHash, Member, MemberList, Read, Status, Tls
-from etcd_operator.etcd.errors import Refusal, RefusedError, UnansweredError, WrongClusterError, error_of
+from etcd_operator.etcd.errors import (
+    EtcdError,
+    Refusal,
+    RefusedError,
+    UnansweredError,
+    UnreachableError,
+    WrongClusterError,
+    error_of,
+)
 
 _Reply = TypeVar("_Reply", bound=Message)
 
 _HEALTH_KEY = b"health"
+
+RECONNECT_EVERY = 20.0
+"""Seconds between two new connections to a member that accepts them. Each costs a TLS handshake."""
+
+FAILED_CONNECTIONS = 3
+"""So many new connections must fail in a row, because one may time out on a busy machine."""
 
 _AUTH = "/etcdserverpb.Auth/"
 
@@ -66,13 +81,15 @@ _COMPACT = _Call("/etcdserverpb.KV/Compact", rpc_pb2.CompactionResponse, changes
 _PUT = _Call("/etcdserverpb.KV/Put", rpc_pb2.PutResponse, changes=True)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _Line:
-    """The channel to a member, and the settings it was opened with."""
+    """The channel to a member, and its settings. `failures` counts the new connections since `connected_at`."""
 
     address: str
     tls: Tls | None
     channel: Any
+    connected_at: float
+    failures: int = 0
 
 
 class GrpcEtcdClient:
@@ -123,6 +140,24 @@ class GrpcEtcdClient:
                 return answer.status == HTTPStatus.OK
         except (aiohttp.ClientError, TimeoutError):
             return False
+
+    async def connection_problem(self, at: Endpoint, *, within: float) -> str | None:
+        """Maintenance.Status on a channel of its own. With TLS 1.3, only an answer shows that it was accepted."""
+        line = self._lines.get(at.member)
+        if line is None or time.monotonic() < line.connected_at + RECONNECT_EVERY:
+            return None
+        client = GrpcEtcdClient()
+        try:
+            await client.status(at, within=within)
+        except (UnreachableError, UnansweredError) as error:
+            line.failures += 1
+            return error.detail if line.failures >= FAILED_CONNECTIONS else None
+        except EtcdError:
+            pass  # etcd has answered
+        finally:
+            await client.close()
+        line.connected_at, line.failures = time.monotonic(), 0
+        return None
 
     async def member_list(self, at: Endpoint, *, within: float) -> MemberList:
         """Cluster.MemberList, linearizable."""
@@ -279,7 +314,7 @@ class GrpcEtcdClient:
         if line is not None and (line.address, line.tls) == (at.address, at.tls):
             return line.channel
         channel = _open(at)
-        self._lines[at.member] = _Line(address=at.address, tls=at.tls, channel=channel)
+        self._lines[at.member] = _Line(address=at.address, tls=at.tls, channel=channel, connected_at=time.monotonic())
         if line is not None:
             await line.channel.close()
         return channel

@@ -36,6 +36,11 @@ class Credential:
         return self.root or self.certificate
 
     @property
+    def anchor_id(self) -> str:
+        """Identifies the anchor. If it changes, clients that have only the previous one may reject members."""
+        return pki.anchor_id(self.anchor, self.pair.certificate)
+
+    @property
     def chain(self) -> bytes:
         """What follows each certificate that this CA signs."""
         return b"" if self.anchor == self.certificate else self.pair.certificate
@@ -66,12 +71,12 @@ class KeySet:
     @property
     def ca_id(self) -> tuple[str, str]:
         """Identifies the CA and its root. A renewal doesn't change it."""
-        return pki.key_id(self.ca.certificate), pki.key_id(self.ca.anchor)
+        return pki.key_id(self.ca.certificate), self.ca.anchor_id
 
     @property
     def server_id(self) -> str:
         """Identifies the root of the server certificate; empty without one."""
-        return "" if self.server is None else pki.key_id(self.server.anchor)
+        return "" if self.server is None else self.server.anchor_id
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,8 +137,13 @@ class Authority:
     def rotation_id(self) -> str:
         """The value of the annotation retire-ca that confirms this stage, and no other stage or rotation."""
         sets = (self.keys, *(() if self.rotation is None else (self.rotation.old,)))
+        named = (
+            certificate
+            for each in sets
+            for certificate in (each.ca.certificate, each.ca.anchor, *([each.server.anchor] if each.server else []))
+        )
         moment = "" if self.rotation is None else f"{self.rotation.stage} {self.rotation.since.timestamp():.0f}"
-        text = moment + "".join("".join((*each.ca_id, each.server_id)) for each in sets)
+        text = moment + "".join(map(pki.key_id, named))
         return "ca-" + hashlib.sha256(text.encode()).hexdigest()[:10]
 
     @property

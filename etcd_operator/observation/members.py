@@ -30,13 +30,14 @@ class MemberView:
 
     `reads_ok` is whether its metrics port confirms a linearizable read. Only members that have no clients or reject
     the operator are asked for that. `behind_at` is its revision after a linearizable read, if it is lower than one that
-    was observed before.
+    was observed before. `connection_problem` is why new connections fail, although the operator's old one works.
     """
 
     status: Status | Unknown
     agreed: MemberList | Unknown
     reads_ok: bool = False
     behind_at: int | None = None
+    connection_problem: str | None = None
 
     @property
     def healthy(self) -> bool:

@@ -8,7 +8,14 @@ from typing import TYPE_CHECKING, TypeVar
 
 from etcd_operator.api.cluster import ClientTLS
 from etcd_operator.etcd.client import Endpoint, Tls
-from etcd_operator.etcd.errors import EtcdError, Refusal, RefusedError, WrongClusterError
+from etcd_operator.etcd.errors import (
+    EtcdError,
+    Refusal,
+    RefusedError,
+    UnansweredError,
+    UnreachableError,
+    WrongClusterError,
+)
 from etcd_operator.observation import Etcd, MemberView, Unauthorized, Unknown
 from etcd_operator.resources.names import CLIENT_PORT, METRICS_PORT, Identity, member_host
 from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY, SERVER_NAME
@@ -106,6 +113,8 @@ async def _ask(etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: b
     # Its metrics port does not say of which cluster it is.
     elsewhere = any(isinstance(answer, WrongClusterError) for answer in (status, agreed))
     view = MemberView(_or_unknown(status), _or_unknown(agreed), reads_ok=reads_ok and not elsewhere)
+    if not starts and not isinstance(status, UnreachableError | UnansweredError):
+        view = replace(view, connection_problem=await etcd.connection_problem(endpoint, within=DEADLINE))
     if isinstance(view.status, Unauthorized) and not isinstance(view.agreed, Unknown):
         view = replace(view, agreed=view.status)  # some releases return the member list to everyone
     if view.rejects_operator:

@@ -1,6 +1,6 @@
 """Issues a cluster's certificates. Each cluster has two CAs: one for peers and one for clients."""
 
-from etcd_operator.pki.chains import certificates, key_id, verified_ca, verified_server
+from etcd_operator.pki.chains import anchor_id, certificates, key_id, verified_ca, verified_server
 from etcd_operator.pki.check import (
     Reissue,
     ca_defect,
@@ -31,6 +31,7 @@ __all__ = [
     "KeyPair",
     "Profile",
     "Reissue",
+    "anchor_id",
     "bundle",
     "ca_defect",
     "ca_problem",

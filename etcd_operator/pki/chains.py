@@ -1,23 +1,27 @@
 """Reads bundles, and verifies the chains of CAs and server certificates that users provide. Pure."""
 
 import hashlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from functools import lru_cache
+from typing import TypeVar
 
 from cryptography import x509
-from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
+from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from cryptography.x509 import verification
-from cryptography.x509.oid import ExtendedKeyUsageOID, ExtensionOID
+from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from etcd_operator.pki.check import ca_problem
-from etcd_operator.pki.issue import Fresh, KeyPair, Profile, issue, private_key
+from etcd_operator.pki.issue import Fresh, KeyPair, Profile, extension, issue, private_key
+from etcd_operator.pki.paths import Path, is_root, server_path, title, usage_problem, validity_problem
+from etcd_operator.pki.reading import read_certificates, read_key
+
+_Read = TypeVar("_Read")
 
 _CACHE = 1024
-_RSA_BITS, _CURVES = 2048, ("secp256r1", "secp384r1")
+_SERVER_CURVES = (ec.SECP256R1, ec.SECP384R1)
 _TRIAL_NAME = "trial.invalid"
 _TRIAL = Fresh(ec.derive_private_key(1, ec.SECP256R1()), serial=1)
 """For a certificate that only tests a chain, and never leaves this module."""
@@ -40,6 +44,20 @@ def key_id(certificate: bytes) -> str:
     return hashlib.sha256(key + parsed.subject.public_bytes()).hexdigest()
 
 
+@lru_cache(maxsize=_CACHE)
+def anchor_id(anchor: bytes, chain: bytes) -> str:
+    """Return what identifies the CA that clients trust for `chain`. Only CAs with the same ID can replace each other.
+
+    Beside the key and the subject, OpenSSL and gRPC compare the key identifier, and the serial number if the
+    certificate below the CA names one.
+    """
+    parsed = x509.load_pem_x509_certificate(anchor)
+    identifier = extension(parsed, x509.SubjectKeyIdentifier)
+    below = [each for each in x509.load_pem_x509_certificates(chain) if each != parsed]
+    named = extension(below[-1], x509.AuthorityKeyIdentifier) if below else None
+    return f"{key_id(anchor)} {identifier and identifier.digest.hex()} {named and named.authority_cert_serial_number}"
+
+
 @contextmanager
 def _readable() -> Iterator[None]:
     """Raise ValueError for all malformed certificates, so that none ends a reconcile."""
@@ -56,105 +74,73 @@ def _readable() -> Iterator[None]:
 
 @_readable()
 def verified_ca(ca: KeyPair, roots: bytes, *, now: datetime) -> tuple[KeyPair, bytes]:
-    """Return the CA with its intermediates, and its root. Raises ValueError with a clause for messages.
+    """Return the CA with its intermediates, and its root, all as plain PEM.
 
-    A self-signed CA needs no `roots`.
+    A self-signed CA needs no `roots`. Raises ValueError with a clause for messages.
     """
-    if (problem := ca_problem(ca, now=now)) is not None:
+    own, others, key = _read_pair(ca, now)
+    alone = KeyPair(_pem((own,)), key)
+    if (problem := ca_problem(alone, now=now)) is not None:
         raise ValueError(problem)
-    own = x509.load_pem_x509_certificate(ca.certificate)
-    _require_valid(own, now)
-    _require_usual_key(ca)
-    trial = issue(ca, Profile.SERVER, common_name=_TRIAL_NAME, names=(_TRIAL_NAME,), fresh=_TRIAL, now=now)
-    for each in x509.load_pem_x509_certificates(ca.certificate):
-        _require_no_name_constraints(each)
-    trusted = ca.certificate if _is_root(own) else roots
-    _, *path = _path(trial.certificate + ca.certificate, trusted, _TRIAL_NAME, now)
+    _require_no_name_constraints(own)
+    trial = issue(alone, Profile.SERVER, common_name=_TRIAL_NAME, names=(_TRIAL_NAME,), fresh=_TRIAL, now=now)
+    trusted = (own,) if is_root(own) else _read_roots(roots)
+    path = server_path(x509.load_pem_x509_certificate(trial.certificate), (own, *others), trusted, now)[1:]
     for each in path:
         _require_no_name_constraints(each)
-        _require_usage(each, ExtendedKeyUsageOID.CLIENT_AUTH, "client auth")
-    return KeyPair(_pem(path[:-1] or path), ca.key), _pem(path[-1:])
+        if problem := usage_problem(each, ExtendedKeyUsageOID.CLIENT_AUTH):
+            raise ValueError(f"{title(each)} {problem}")
+    return KeyPair(_pem(path[:-1] or path), key), _pem(path[-1:])
 
 
 @_readable()
 def verified_server(server: KeyPair, roots: bytes, *, name: str, now: datetime) -> tuple[KeyPair, bytes]:
     """Return a certificate for `name` with its intermediates, and its root. Raises ValueError as `verified_ca`."""
-    try:
-        own, key = x509.load_pem_x509_certificate(server.certificate), private_key(server.key)
-    except ValueError as error:
-        raise ValueError(f"it cannot be read: {error}") from error
-    if key.public_key() != own.public_key():
-        raise ValueError("its key belongs to another certificate")
-    _require_valid(own, now)
-    _require_usual_key(server)
-    names = (each.value for each in own.extensions if isinstance(each.value, x509.SubjectAlternativeName))
-    if not any(name in each.get_values_for_type(x509.DNSName) for each in names):
+    own, others, key = _read_pair(server, now)
+    public, usage = own.public_key(), extension(own, x509.KeyUsage)
+    is_usual_curve = isinstance(public, ec.EllipticCurvePublicKey) and isinstance(public.curve, _SERVER_CURVES)
+    if not (is_usual_curve or isinstance(public, rsa.RSAPublicKey)):
+        raise ValueError("its key must be ECDSA with P-256 or P-384, or RSA: gRPC connects to no other server")
+    if usage is not None and not usage.digital_signature:
+        raise ValueError(f'{title(own)} lacks the usage "digital signature"')
+    names = extension(own, x509.SubjectAlternativeName) or x509.SubjectAlternativeName(())
+    if not {name, f"*.{name.partition('.')[2]}"} & {each.lower() for each in names.get_values_for_type(x509.DNSName)}:
         raise ValueError(f"its DNS names don't include {name}")
-    path = _path(server.certificate, roots, name, now)
-    return KeyPair(_pem(path[:-1] or path), server.key), _pem(path[-1:])
+    path = server_path(own, others, _read_roots(roots), now)
+    return KeyPair(_pem(path[:-1] or path), key), _pem(path[-1:])
 
 
-def _path(chain: bytes, roots: bytes, name: str, now: datetime) -> list[x509.Certificate]:
-    """Return the certificates from the first of `chain` to its root. OpenSSL trusts only self-signed ones."""
-    trusted = [each for each in map(x509.load_pem_x509_certificate, certificates(roots)) if _is_root(each)]
-    if not trusted:
-        raise ValueError("its ca.crt must have the self-signed root of its chain")
-    leaf, *intermediates = x509.load_pem_x509_certificates(chain)
-    anything, agnostic = verification.ExtensionPolicy.permit_all(), verification.Criticality.AGNOSTIC
-    policy = (
-        verification.PolicyBuilder()
-        .store(verification.Store(trusted))
-        .time(now)
-        .extension_policies(
-            ca_policy=anything.require_present(x509.BasicConstraints, agnostic, None),
-            ee_policy=anything.require_present(x509.SubjectAlternativeName, agnostic, None),
-        )
-    )
+def _read_pair(pair: KeyPair, now: datetime) -> tuple[x509.Certificate, Path, bytes]:
+    """Return the first valid certificate of the key, wherever it is in the file, the other ones, and the key."""
+    found, key = _read("tls.crt", read_certificates, pair.certificate), _read("tls.key", read_key, pair.key)
+    public = private_key(key).public_key()
+    matching = [each for each in found if each.public_key() == public]
+    if not matching:
+        raise ValueError("its key belongs to another certificate")
+    own = min(matching, key=lambda each: validity_problem(each, now) is not None)
+    if problem := validity_problem(own, now):
+        raise ValueError(f"it {problem}")
+    return own, tuple(each for each in found if each not in matching), key
+
+
+def _read_roots(roots: bytes) -> Path:
+    if not roots.strip():
+        raise ValueError("its ca.crt must have the root of its chain, or an intermediate CA")
+    return _read("ca.crt", read_certificates, roots)
+
+
+def _read(file: str, read: Callable[[bytes], _Read], content: bytes) -> _Read:
     try:
-        path = policy.build_server_verifier(x509.DNSName(name)).verify(leaf, intermediates)
-    except verification.VerificationError as error:
-        raise ValueError(f"no valid chain leads from its tls.crt to a root in its ca.crt: {error}") from error
-    for each in path:
-        _require_usage(each, ExtendedKeyUsageOID.SERVER_AUTH, "server auth")
-    for each in path[1:]:
-        if any(isinstance(part.value, x509.KeyUsage) and not part.value.key_cert_sign for part in each.extensions):
-            raise ValueError(f'"{each.subject.rfc4514_string()}" lacks the usage "cert sign"')
-    return path
-
-
-def _require_valid(certificate: x509.Certificate, now: datetime) -> None:
-    if now < certificate.not_valid_before_utc:
-        raise ValueError(f"it isn't valid before {certificate.not_valid_before_utc.isoformat()}")
-    if now >= certificate.not_valid_after_utc:
-        raise ValueError(f"it expired at {certificate.not_valid_after_utc.isoformat()}")
-
-
-def _require_usual_key(pair: KeyPair) -> None:
-    key = private_key(pair.key)
-    if not (key.key_size >= _RSA_BITS if isinstance(key, rsa.RSAPrivateKey) else key.curve.name in _CURVES):
-        raise ValueError(f"its key must be ECDSA with P-256 or P-384, or RSA with at least {_RSA_BITS} bits")
-
-
-def _require_usage(certificate: x509.Certificate, usage: x509.ObjectIdentifier, words: str) -> None:
-    if any(
-        isinstance(each.value, x509.ExtendedKeyUsage) and usage not in each.value for each in certificate.extensions
-    ):
-        raise ValueError(f'"{certificate.subject.rfc4514_string()}" lacks the usage "{words}"')
+        return read(content)
+    except ValueError as error:
+        raise ValueError(f"its {file} cannot be read: {error}") from error
 
 
 def _require_no_name_constraints(certificate: x509.Certificate) -> None:
     """Clients would reject the whole certificate of a member for one name, such as localhost or a later extra name."""
-    if any(each.oid == ExtensionOID.NAME_CONSTRAINTS for each in certificate.extensions):
-        raise ValueError(f'"{certificate.subject.rfc4514_string()}" has name constraints: use tls.serverSecretName')
+    if extension(certificate, x509.NameConstraints) is not None:
+        raise ValueError(f"{title(certificate)} has name constraints: use tls.serverSecretName")
 
 
-def _is_root(certificate: x509.Certificate) -> bool:
-    try:
-        certificate.verify_directly_issued_by(certificate)
-    except (ValueError, TypeError, InvalidSignature):
-        return False
-    return True
-
-
-def _pem(path: list[x509.Certificate]) -> bytes:
+def _pem(path: Path) -> bytes:
     return b"".join(each.public_bytes(Encoding.PEM) for each in path)

@@ -7,10 +7,10 @@ from enum import StrEnum
 from functools import lru_cache
 
 from cryptography import x509
-from cryptography.exceptions import InvalidSignature
+from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.x509.oid import NameOID
 
-from etcd_operator.pki.issue import CA_LIFETIME, CLOCK_SKEW, KeyPair, Profile, private_key
+from etcd_operator.pki.issue import CA_LIFETIME, CLOCK_SKEW, KeyPair, Profile, extension, private_key
 
 _CACHE = 1024
 
@@ -87,7 +87,7 @@ def _defect(leaf: KeyPair, profile: Profile, common_name: str, names: frozenset[
         certificate = x509.load_pem_x509_certificate(leaf.certificate)
         checks = {
             Reissue.KEY_MISMATCH: private_key(leaf.key).public_key() == certificate.public_key(),
-            Reissue.UNKNOWN_AUTHORITY: any(_issued(certificate, by=ca) for ca in _cas(bundle)),
+            Reissue.UNKNOWN_AUTHORITY: any(is_issued(certificate, by=ca) for ca in _cas(bundle)),
             Reissue.SUBJECT: _subject(certificate) == ([common_name] if common_name else []),
             Reissue.NAMES: _names(certificate) == names,
             Reissue.USAGE: _usage(certificate) == frozenset(profile.usage),
@@ -103,14 +103,11 @@ def ca_defect(ca: KeyPair) -> str | None:
     try:
         certificate = x509.load_pem_x509_certificate(ca.certificate)
         key = private_key(ca.key)
-        constraints = certificate.extensions.get_extension_for_class(x509.BasicConstraints).value
-        certificate.extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
+        may_sign = is_ca(certificate)
     except ValueError as error:
         return f"it cannot be read: {error}"
-    except x509.ExtensionNotFound as error:
-        return f"it is not a certificate authority: {error}"
-    if not constraints.ca:
-        return "it is not a certificate authority: its basic constraints say CA:FALSE"
+    if not may_sign:
+        return "it is not a certificate authority: its basic constraints are missing or say CA:FALSE"
     if key.public_key() != certificate.public_key():
         return "its key belongs to another certificate"
     return None
@@ -119,7 +116,7 @@ def ca_defect(ca: KeyPair) -> str | None:
 @lru_cache(maxsize=_CACHE)
 def is_signed(certificate: bytes, *, by: bytes) -> bool:
     """Return whether the first certificate of a chain is signed by a CA in the bundle `by`."""
-    return any(_issued(leaf, by=ca) for leaf in _cas(certificate)[:1] for ca in _cas(by))
+    return any(is_issued(leaf, by=ca) for leaf in _cas(certificate)[:1] for ca in _cas(by))
 
 
 def _cas(bundle: bytes) -> list[x509.Certificate]:
@@ -129,12 +126,32 @@ def _cas(bundle: bytes) -> list[x509.Certificate]:
         return []
 
 
-def _issued(certificate: x509.Certificate, *, by: x509.Certificate) -> bool:
+def is_ca(certificate: x509.Certificate) -> bool:
+    """Return whether clients accept it as a CA. A root of version 1 can't say so, because it has no extensions."""
+    if certificate.version is x509.Version.v1:
+        return certificate.subject == certificate.issuer
+    constraints = extension(certificate, x509.BasicConstraints)
+    return constraints is not None and constraints.ca
+
+
+def names_issuer(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
+    """Return whether the subject, the key identifier and the serial number of `issuer` are those that it names."""
+    if certificate.issuer != issuer.subject:
+        return False
+    named, own = extension(certificate, x509.AuthorityKeyIdentifier), extension(issuer, x509.SubjectKeyIdentifier)
+    return named is None or (
+        (own is None or named.key_identifier in {None, own.digest})
+        and (named.authority_cert_serial_number is None or named.authority_cert_serial_number == issuer.serial_number)
+    )
+
+
+def is_issued(certificate: x509.Certificate, *, by: x509.Certificate) -> bool:
+    """Return whether `by` has signed the certificate, and clients find it as its issuer."""
     try:
         certificate.verify_directly_issued_by(by)
-    except (ValueError, TypeError, InvalidSignature):
+        return names_issuer(certificate, by)
+    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
         return False
-    return True
 
 
 def _subject(certificate: x509.Certificate) -> list[str | bytes]:

@@ -6,11 +6,12 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import Enum
 from functools import lru_cache
+from typing import TypeVar
 
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 CA_LIFETIME = timedelta(days=3650)
@@ -29,7 +30,9 @@ CLOCK_SKEW = timedelta(minutes=5)
 _NO_COMMON_NAME = x509.Name([x509.NameAttribute(NameOID.ORGANIZATION_NAME, "etcd-operator")])
 """A certificate without alternative names must have some subject (RFC 5280)."""
 
-PrivateKey = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
+PrivateKey = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey | ed25519.Ed25519PrivateKey
+
+_Extension = TypeVar("_Extension", bound=x509.ExtensionType)
 
 
 class Profile(Enum):
@@ -98,7 +101,7 @@ def renewed(ca: KeyPair, *, fresh: Fresh, now: datetime) -> KeyPair:
         old.subject, old.subject, old.public_key(), fresh.serial, extensions=list(old.extensions)
     )
     builder = builder.not_valid_before(old.not_valid_before_utc).not_valid_after(now + CA_LIFETIME)
-    return KeyPair(builder.sign(private_key(ca.key), hashes.SHA256()).public_bytes(serialization.Encoding.PEM), ca.key)
+    return KeyPair(_sign(builder, private_key(ca.key)), ca.key)
 
 
 def issue(
@@ -125,7 +128,9 @@ def issue(
         raise ValueError(
             f'the CA "{issuer.subject.rfc4514_string()}" expired at {ended} and can no longer sign certificates'
         )
-    identifier = issuer.extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value
+    identifier = extension(issuer, x509.SubjectKeyIdentifier) or x509.SubjectKeyIdentifier.from_public_key(
+        signer.public_key()
+    )
     subject = _name(common_name) if common_name else _NO_COMMON_NAME
     builder = (
         _builder(subject, issuer.subject, fresh=fresh, not_before=now - CLOCK_SKEW, not_after=not_after)
@@ -146,7 +151,7 @@ def bundle(*certificates: bytes) -> bytes:
 
 @lru_cache(maxsize=256)  # checking an RSA key takes up to a second
 def private_key(pem: bytes) -> PrivateKey:
-    """Parse `pem`. Raises ValueError if it isn't an unencrypted ECDSA or RSA key."""
+    """Parse `pem`. Raises ValueError if it isn't an unencrypted ECDSA, RSA or Ed25519 key."""
     try:
         key = serialization.load_pem_private_key(pem, password=None)
     except (TypeError, UnsupportedAlgorithm) as error:  # the first is raised for encrypted keys
@@ -154,6 +159,11 @@ def private_key(pem: bytes) -> PrivateKey:
     if not isinstance(key, PrivateKey):
         raise ValueError(f"an ECDSA or RSA key is needed, this is {type(key).__name__}")  # noqa: TRY004 - the bytes are wrong, not the type
     return key
+
+
+def extension(certificate: x509.Certificate, kind: type[_Extension]) -> _Extension | None:
+    """Return the value of an extension; None if the certificate doesn't have it."""
+    return next((each.value for each in certificate.extensions if isinstance(each.value, kind)), None)
 
 
 def _builder(
@@ -174,11 +184,16 @@ def _builder(
 
 def _signed(builder: x509.CertificateBuilder, fresh: Fresh, *, by: PrivateKey) -> KeyPair:
     return KeyPair(
-        certificate=builder.sign(by, hashes.SHA256()).public_bytes(serialization.Encoding.PEM),
+        certificate=_sign(builder, by),
         key=fresh.key.private_bytes(
             serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
         ),
     )
+
+
+def _sign(builder: x509.CertificateBuilder, key: PrivateKey) -> bytes:
+    digest = None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
+    return builder.sign(key, digest).public_bytes(serialization.Encoding.PEM)
 
 
 def _name(common_name: str) -> x509.Name:

@@ -58,9 +58,15 @@ class Metrics:
         self.damage_repaired = gauge("damaged_member_timestamp_seconds", "When a damaged member was last replaced")
         self.certificate_expiry = gauge(
             "certificate_expiry_timestamp_seconds",
-            "When the first certificate of a kind expires: peer-ca, client-ca, peer, server, client or operator",
+            "When the first chain of a kind expires: peer-ca, client-ca, peer, server, client or operator",
             "certificate",
         )
+        self.certificate_warning = gauge(
+            "certificate_warning_timestamp_seconds",
+            "From when the status warns of that expiry, which depends on the lifetime",
+            "certificate",
+        )
+        self.failing_connections = gauge("members_failing_connections", "Members to which only old connections work")
         self.leader_changes, self.planned_leader_changes, self.unplanned_leader_changes = (
             self._define(Counter, f"cluster_{name}", meaning, *_CLUSTER)
             for name, meaning in (

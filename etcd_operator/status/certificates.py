@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator import pki
-from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA, RotationStage
+from etcd_operator.api.certificates import RETIRE_CA, RotationStage
 from etcd_operator.api.conditions import WarningReason
 from etcd_operator.api.times import timestamp
 from etcd_operator.resources.authorities import (
@@ -20,6 +19,7 @@ from etcd_operator.resources.authorities import (
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.secret import SERVER_NAME
 from etcd_operator.resources.trust import CLIENT
+from etcd_operator.status.expiry import expiries
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,9 +28,6 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Observation
     from etcd_operator.observation.certificates import Authority, Credential
     from etcd_operator.resources.authorities import Authorities
-
-WARN_BEFORE = timedelta(days=180)
-"""With a shorter lifetime, the warning begins at its last quarter: cert-manager renews before that."""
 
 
 def certificates(observed: Observation) -> Json:
@@ -91,24 +88,12 @@ def certificate_warnings(observed: Observation) -> dict[WarningReason, str | Non
     """Return the warnings about CAs; None for those that don't apply."""
     cas = read_authorities(observed)
     return {
-        WarningReason.CA_EXPIRING: "; ".join(_expiring(observed, cas)) or None,
+        WarningReason.CA_EXPIRING: "; ".join(_expiring(observed)) or None,
         WarningReason.CA_ROTATION_WAITING: _confirmation(observed, cas),
     }
 
 
-def _expiring(observed: Observation, cas: Authorities) -> Iterator[str]:
-    for name, ca in cas.usable.items():
-        used = {each.ca: "a CA" for each in ca.trusted} | {
-            each.server: "a server certificate" for each in ca.trusted if each.server is not None
-        }
-        for found, what in used.items():
-            first, last = pki.validity(found.certificate)
-            if observed.at < found.expires_at - min(WARN_BEFORE, (last - first) / 4):
-                continue
-            advice = (
-                f"renew Secret {found.source}" if found.source else f"find out why it isn't renewed, or set {ROTATE_CA}"
-            )
-            yield (
-                f"{what} in Secret {name} is valid until {timestamp(found.expires_at)}: "
-                f"{'complete the rotation' if ca.rotation else advice}"
-            )
+def _expiring(observed: Observation) -> Iterator[str]:
+    for each in expiries(observed):
+        if observed.at >= each.warns_at:
+            yield f"{each.what} is valid until {timestamp(each.expires_at)}: {each.advice}"

@@ -98,13 +98,29 @@ def _served(observed: Observation, state: Health) -> tuple[str, Reason, str]:
     """Return whether applications are served, for a cluster whose members respond."""
     if not state.has_quorum:
         return FALSE, Reason.NO_QUORUM, _counted(state)
-    if not any(pod.receives_traffic and pod.ready for pod in observed.pods.values()):
+    ready = {name for name, pod in observed.pods.items() if pod.receives_traffic and pod.ready}
+    if not ready:
         return FALSE, Reason.NO_READY_MEMBER, "the client Service has no ready member yet"
+    views = observed.etcd.views
+    answering = [views[name] for name in ready & views.keys() if views[name].healthy or views[name].rejects_operator]
+    if answering and all(view.connection_problem for view in answering):
+        return FALSE, Reason.CONNECTIONS_FAIL, _failing_connections(observed)
     if CORRUPT in observed.etcd.alarms:
         return FALSE, Reason.ALARM, f"{_raised(CORRUPT)}: it accepts neither reads nor writes"
     if NO_SPACE in observed.etcd.alarms:
         return FALSE, Reason.ALARM, f"{_raised(NO_SPACE)}: it accepts only reads and deletions"
     return TRUE, Reason.SERVING, "a quorum is healthy, and the client Service has ready members"
+
+
+def _failing_connections(observed: Observation) -> str:
+    """Return which members accept no new connections, and why; empty if all do."""
+    found = {name: view.connection_problem for name, view in observed.etcd.views.items() if view.connection_problem}
+    if not found:
+        return ""
+    return (
+        f"new connections to {', '.join(sorted(found))} fail, although existing ones work: {found[min(found)]}. "
+        "Check the certificates, and the log of etcd"
+    )
 
 
 def _raised(*raised: str) -> str:
@@ -166,6 +182,8 @@ def degraded_reason(observed: Observation, plan: Plan, state: Health) -> tuple[R
     unhealthy += [name for name, view in observed.etcd.views.items() if view.behind_at and name not in unhealthy]
     if unhealthy:
         return Reason.SOME_UNHEALTHY, f"not healthy: {', '.join(sorted(unhealthy))}"
+    if failing := _failing_connections(observed):
+        return Reason.CONNECTIONS_FAIL, failing
     if raised := observed.etcd.alarms:
         return Reason.ALARM, _raised(*raised)
     if observed.cluster.record.maintenance.hashes.groups:

@@ -87,6 +87,11 @@ def _seen_now(health: Health) -> Iterator[Finding]:
     for alarm in health.alarms:
         yield _known(*_ALARMS.get(alarm, ("RejectedByEtcd", f"etcd has raised {alarm}")), urgent=True)
     degraded = condition(health.cluster, "Degraded")
+    failing = [
+        each for each in (condition(health.cluster, "Available"), degraded) if each.get("reason") == "ConnectionsFail"
+    ]
+    if failing:
+        yield Finding("ConnectionsFail", failing[0]["message"], urgent=True, commands=("etcd certificates NAME",))
     if degraded.get("status") == "True" and degraded.get("reason") in {"TooFewMembers", "DataDiffers"}:
         yield Finding(degraded["reason"], degraded["message"], urgent=True)
 

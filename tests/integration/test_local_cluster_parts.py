@@ -56,6 +56,7 @@ def empty_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 REQUIRED = {
+    "cert-manager": (builds.CERT_MANAGER_MODULE, versions.CERT_MANAGER),
     "local-path-provisioner": ("github.com/rancher/local-path-provisioner", versions.LOCAL_PATH),
     "network-policies": ("github.com/cloudnativelabs/kube-router/v2", versions.KUBE_ROUTER),
 } | {

@@ -13,6 +13,10 @@ ALL = (
         ("no usage error quotes a key", "context.meta[__name__] or has_private_key(error.format_message())", "False"),
     ),
     *mutations(
+        "pki/chains.py",
+        ("CA: another key identifier needs a rotation", " {identifier and identifier.digest.hex()}", ""),
+    ),
+    *mutations(
         "plan/facts/credentials.py",
         (
             "no CA is created after bootstrap",

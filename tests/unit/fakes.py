@@ -185,6 +185,7 @@ class FakeEtcd:
     refusal: EtcdError | None = None
     rejecting_changes: set[str] = field(default_factory=set)
     serving_reads: set[str] = field(default_factory=set)
+    connection_problems: dict[str, str] = field(default_factory=dict)
     in_other_cluster: set[str] = field(default_factory=set)
     rejecting: set[str] = field(default_factory=set)
     asked_at_metrics_port: list[str] = field(default_factory=list)
@@ -216,6 +217,11 @@ class FakeEtcd:
         assert within > 0
         self.asked_at_metrics_port.append(at.member)
         return at.member in self.serving_reads
+
+    async def connection_problem(self, at: Endpoint, *, within: float) -> str | None:
+        """See `EtcdClient.connection_problem`."""
+        assert within > 0
+        return self.connection_problems.get(at.member)
 
     async def retain_only(self, members: Collection[str]) -> None:
         """See `EtcdClient.retain_only`."""

@@ -10,6 +10,7 @@ import pytest
 from cryptography import x509
 
 from etcd_operator import pki
+from etcd_operator.etcd import grpc_client
 from etcd_operator.etcd.client import Endpoint, Tls
 from etcd_operator.etcd.errors import UnreachableError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
@@ -153,3 +154,20 @@ async def test_a_bundle_of_two_client_cas_accepts_certificates_of_both(
     assert by_second.tls is not None
     trusting_both = replace(by_second, tls=replace(by_second.tls, ca=both))
     await client.check_health(trusting_both, within=WITHIN)
+
+
+async def test_a_key_that_etcd_cannot_read_fails_only_new_connections(client, version, cas, lab, monkeypatch):
+    monkeypatch.setattr(grpc_client, "RECONNECT_EVERY", 0)
+    (server,) = lab.cluster(version, 1, cas=cas)
+    await healthy(client, server)
+    at, file = server.endpoint(), server.directory / "client.key"
+    key = file.read_bytes()
+    assert await client.connection_problem(at, within=30) is None
+
+    file.write_bytes(b"\xef\xbb\xbf" + key)
+    *first, last = [await client.connection_problem(at, within=30) for _ in range(grpc_client.FAILED_CONNECTIONS)]
+    assert (any(first), bool(last)) == (False, True)
+    await client.check_health(at, within=30)
+
+    file.write_bytes(key)
+    assert await client.connection_problem(at, within=30) is None

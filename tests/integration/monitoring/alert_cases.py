@@ -82,7 +82,7 @@ HAS_LEADER, SIZE = "etcd_server_has_leader", "etcd_mvcc_db_total_size_in_bytes"
 ELECTIONS = "etcd_server_leader_changes_seen_total"
 FSYNC, ROUND_TRIP = "etcd_disk_wal_fsync_duration_seconds", "etcd_network_peer_round_trip_time_seconds"
 TOLERANCE, UNPLANNED = of("failure_tolerance"), of("unplanned_leader_changes_total")
-EXPIRY, OBSERVED = of("certificate_expiry_timestamp_seconds", certificate="peer"), of("observed_timestamp_seconds")
+EXPIRY, OBSERVED = of("certificate_warning_timestamp_seconds", certificate="peer"), of("observed_timestamp_seconds")
 NAMESAKE = of("observed_timestamp_seconds", namespace="bank")
 LEADER = 'etcd_operator_leader{job="EtcdOperator",pod="operator"}'
 STANDBY = 'etcd_operator_leader{job="EtcdOperator",pod="standby"}'
@@ -177,8 +177,10 @@ CASES = [
     Case("EtcdRunsFullRepeatedly", "one repair", {of("no_space_repairs"): 1}),
     Case("EtcdDataRolledBack", "the operator reports it", {of("data_rolled_back"): "0x2 1x60"}, 3),
     Case("EtcdDataRolledBack", "a lost quorum", NO_QUORUM),
-    Case("EtcdCertificateExpiry", "20 days are left", {EXPIRY: 20 * 86400}, 15, ORDERS | {"certificate": "peer"}),
-    Case("EtcdCertificateExpiry", "a renewal is due", {EXPIRY: 121 * 86400}),
+    Case("EtcdCertificateExpiry", "the status warns", {EXPIRY: 0}, 15, ORDERS | {"certificate": "peer"}),
+    Case("EtcdCertificateExpiry", "a new certificate for 14 days", {EXPIRY: 10 * 86400}),
+    Case("EtcdConnectionsFail", "to one member", {of("members_failing_connections"): 1}, 5),
+    Case("EtcdConnectionsFail", "for two minutes", {of("members_failing_connections"): "1x1 0x60"}),
 
     *(
         Case("EtcdBackupFailed", reason, backups(reason), 15, ORDERS | {"reason": reason})

@@ -1,12 +1,14 @@
 """The metrics of a cluster answer what on-call asks, with a bounded number of series."""
 
 from dataclasses import replace
+from datetime import datetime
 
 import pytest
 
 from etcd_operator import pki
 from etcd_operator.controllers.cluster_metrics import ClusterMetrics
 from etcd_operator.record.maintenance import Round, RoundCause
+from etcd_operator.status.certificates import certificates
 from tests.builders import (
     IDENTITY,
     MEMBERS,
@@ -23,7 +25,9 @@ from tests.builders import (
     with_spec,
 )
 from tests.unit.controllers.measure import measured
+from tests.unit.pki.certificates import DAY, foreign
 from tests.unit.plan.maintained import AGREED, CALM, recorded
+from tests.unit.plan.rotating import in_stage, offering, written
 
 A, B, C = MEMBERS[:3]
 STABLE = led_by(an_observation(Stage.STABLE), A)
@@ -99,6 +103,31 @@ def test_each_kind_of_certificate_has_its_expiry(kind):
     lifetime = pki.CA_LIFETIME if kind.endswith("-ca") else pki.LEAF_LIFETIME
     left = measured(STABLE)[f"certificate_expiry_timestamp_seconds:{kind}"] - NOW.timestamp()
     assert left == pytest.approx(lifetime.total_seconds(), rel=0.05)
+
+
+@pytest.mark.parametrize(
+    ("kind", "days", "root_days", "warns_after"),
+    [("server", 14, 3000, 10.5), ("server", 90, 40, 30), ("client-ca", 14, 3000, 10.5), ("client-ca", 1800, 1000, 820)],
+)
+def test_the_metrics_of_a_users_chain_agree_with_the_status(kind, days, root_days, warns_after):
+    root = foreign("root", now=NOW, days=root_days)
+    own = foreign("own", by=root, dns=["orders.shop.svc"] if kind == "server" else [], now=NOW, days=days)
+    observed = in_stage(6, offering(STABLE, root=root, **{"server" if kind == "server" else "ca": own}))
+    found = measured(observed)
+    end = datetime.fromisoformat(certificates(observed)["server" if kind == "server" else "clientCA"]["expiresAt"])
+    assert found[f"certificate_expiry_timestamp_seconds:{kind}"] == end.timestamp()
+    assert end == NOW + min(days, root_days) * DAY
+    for day in (0, warns_after - 0.1, warns_after + 0.1):
+        found = measured(written(replace(observed, at=NOW + day * DAY)))
+        first = min(value for name, value in found.items() if name.startswith("certificate_warning"))
+        assert (first <= (NOW + day * DAY).timestamp()) is ("warning:CAExpiring" in found) is (day > warns_after)
+
+
+def test_a_certificate_that_the_operator_has_not_renewed_is_in_both_the_metrics_and_the_status():
+    later = NOW + 340 * DAY
+    found = measured(replace(STABLE, at=later))
+    assert found["certificate_warning_timestamp_seconds:peer"] < later.timestamp()
+    assert found["warning:CAExpiring"] == 1
 
 
 def test_a_damaged_certificate_has_no_expiry():

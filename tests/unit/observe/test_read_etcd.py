@@ -221,6 +221,14 @@ async def test_only_members_that_receive_no_traffic_yet_are_asked_at_their_metri
     assert {at.metrics_url for at in etcd.asked} == {"http://10.244.1.7:2381"}
 
 
+async def test_new_connections_are_tried_to_members_that_answer_and_receive_traffic() -> None:
+    etcd = answering(MEMBERS[0], MEMBERS[2])
+    etcd.connection_problems = dict.fromkeys(MEMBERS, "TLS")
+    found = await read(etcd, having(an_observation(Stage.STABLE), a_pod(MEMBERS[2])))
+    assert [found.views[name].connection_problem for name in MEMBERS[:3]] == ["TLS", None, None]
+    assert found.views[MEMBERS[0]].healthy
+
+
 class Catching(FakeEtcd):
     """An etcd whose members answer the second request for their status with `then`: a revision, or no answer."""
 

@@ -39,10 +39,23 @@ def leaf(
     )
 
 
-def foreign(name, *, by=None, dns=(), use_rsa=False, key_of=None, now=NOW, days=3650, path_length=None, extensions=()):
+def foreign(  # noqa: PLR0913
+    name,
+    *,
+    by=None,
+    dns=(),
+    use_rsa=False,
+    key_of=None,
+    now=NOW,
+    days=3650,
+    path_length=None,
+    extensions=(),
+    key_id=None,
+):
     """Return a certificate as another issuer makes it: a CA unless it has `dns` names, and a root without `by`.
 
     The key is in the format of cert-manager, PKCS 1 or SEC 1. With `key_of`, it is the key of that certificate.
+    `key_id` replaces the key identifier.
     """
     if key_of is not None:
         key = serialization.load_pem_private_key(key_of.key, None)
@@ -54,15 +67,24 @@ def foreign(name, *, by=None, dns=(), use_rsa=False, key_of=None, now=NOW, days=
     builder = x509.CertificateBuilder(issuer, subject, key.public_key(), x509.random_serial_number())
     builder = builder.not_valid_before(now - timedelta(minutes=1)).not_valid_after(now + days * DAY)
     builder = builder.add_extension(x509.BasicConstraints(ca=not dns, path_length=path_length), critical=True)
-    for extension in (
-        x509.SubjectKeyIdentifier.from_public_key(key.public_key()),
-        x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()),
+    own = x509.SubjectKeyIdentifier(key_id) if key_id else x509.SubjectKeyIdentifier.from_public_key(key.public_key())
+    usual = (
+        own,
+        x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(own if by is None else _key_identifier(by)),
         *([x509.SubjectAlternativeName(list(map(x509.DNSName, dns)))] if dns else []),
-        *extensions,
-    ):
+    )
+    for extension in {each.oid: each for each in (*usual, *extensions)}.values():
         builder = builder.add_extension(extension, critical=False)
     pem = serialization.Encoding.PEM
     return pki.KeyPair(
         builder.sign(signer, hashes.SHA256()).public_bytes(pem),
         key.private_bytes(pem, serialization.PrivateFormat.TraditionalOpenSSL, serialization.NoEncryption()),
+    )
+
+
+def _key_identifier(pair):
+    return (
+        x509.load_pem_x509_certificate(pair.certificate)
+        .extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
+        .value
     )

@@ -1,12 +1,16 @@
 """CAs and server certificates of other issuers, renewed CAs, and certificates without a common name."""
 
 import ssl
+import warnings
+from contextlib import suppress
 
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+from hypothesis import given
+from hypothesis import strategies as st
 
 from etcd_operator import pki
 from tests.unit.pki.certificates import DAY, NOW, ca, foreign, leaf
@@ -56,6 +60,41 @@ def test_a_chain_is_reduced_to_its_path_and_its_root():
     assert found == (chained(SERVER, MIDDLE), ROOT.certificate)
 
 
+def test_an_intermediate_is_the_anchor_only_if_no_root_is_trusted():
+    assert pki.verified_ca(TEAM, MIDDLE.certificate, now=NOW) == (TEAM, MIDDLE.certificate)
+    for roots, found in (
+        (chained(SERVER, MIDDLE), (SERVER, MIDDLE.certificate)),
+        (chained(MIDDLE, ROOT), (chained(SERVER, MIDDLE), ROOT.certificate)),
+    ):
+        assert pki.verified_server(SERVER, roots.certificate, name=NAME, now=NOW) == found
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be"])
+def test_files_from_windows_are_passed_on_as_plain_pem(encoding):
+    crt, key, roots = (
+        each.decode().replace("\n", "\r\n").encode(encoding)
+        for each in (chained(SERVER, MIDDLE).certificate, SERVER.key, ROOT.certificate)
+    )
+    pair, root = pki.verified_server(pki.KeyPair(crt, key), roots, name=NAME, now=NOW)
+    assert (pair.certificate, root) == (chained(SERVER, MIDDLE).certificate, ROOT.certificate)
+    assert pair.key.startswith(b"-----BEGIN PRIVATE KEY-----\n")
+
+
+@given(st.data())
+def test_damage_anywhere_is_repaired_or_rejected_with_a_message(data):
+    files = [
+        bytearray(ssl.PEM_cert_to_DER_cert(SERVER.certificate.decode())),
+        bytearray(SERVER.key),
+        bytearray(ssl.PEM_cert_to_DER_cert(MIDDLE.certificate.decode())),
+    ]
+    damaged = data.draw(st.sampled_from(files))
+    damaged[data.draw(st.integers(0, len(damaged) - 1))] = data.draw(st.integers(0, 255))
+    crt, key, roots = map(bytes, files)
+    with warnings.catch_warnings(action="ignore"), suppress(ValueError):
+        pair, _ = pki.verified_server(pki.KeyPair(crt, key), roots, name=NAME, now=NOW)
+        assert pair.certificate == SERVER.certificate
+
+
 def test_a_self_signed_certificate_is_its_own_root():
     assert pki.verified_ca(ROOT, b"", now=NOW) == (ROOT, ROOT.certificate)
     alone = foreign("etcd", dns=[NAME])
@@ -66,7 +105,8 @@ def test_a_self_signed_certificate_is_its_own_root():
     ("pair", "roots", "words"),
     [
         (TEAM, ROOT, "no valid chain"),
-        (TEAM, MIDDLE, "self-signed root"),
+        (TEAM, pki.KeyPair(b"", b""), "ca.crt must have the root"),
+        (chained(TEAM, MIDDLE, ROOT), foreign("other"), 'ca.crt lacks the root "CN=root"'),
         (chained(SERVER, MIDDLE), ROOT, "not a certificate authority"),
         (pki.KeyPair(TEAM.certificate, MIDDLE.key), ROOT, "another certificate"),
         (pki.KeyPair(b"", b""), ROOT, "cannot be read"),

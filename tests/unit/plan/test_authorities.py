@@ -228,7 +228,7 @@ def test_a_ca_that_a_user_has_added_to_the_bundle_stays_until_a_rotation_ends():
 
 
 def test_expiry_is_announced_180_days_before():
-    assert certificate_warnings(replace(STABLE, at=NOW + 3460 * DAY))["CAExpiring"] is None
+    assert CLIENT_CA not in certificate_warnings(replace(STABLE, at=NOW + 3460 * DAY))["CAExpiring"]
     assert CLIENT_CA in certificate_warnings(replace(STABLE, at=NOW + 3480 * DAY))["CAExpiring"]
 
 

@@ -6,6 +6,7 @@ from functools import cache
 import pytest
 from cryptography import x509
 
+from etcd_operator import pki
 from etcd_operator.api.certificates import RETIRE_CA, RotationStage
 from etcd_operator.api.network import ServiceSettings
 from etcd_operator.resources.ca_change import Copy, Start
@@ -71,6 +72,45 @@ def test_a_renewed_ca_is_copied_into_all_chains_without_a_rotation():
 )
 def test_another_key_or_root_starts_a_rotation(ca, root):
     assert isinstance(ca_changes(offering(with_ca(), ca=ca, root=root))[CLIENT_CA], Start)
+
+
+RENEWED_ROOT = foreign("root", key_of=ROOT, key_id=b"another")
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ({"ca": ROOT}, {"ca": RENEWED_ROOT}),
+        ({"ca": TEAM}, {"ca": foreign("team", by=RENEWED_ROOT, key_of=TEAM)}),
+        ({"server": SERVER}, {"server": foreign("etcd", by=RENEWED_ROOT, dns=["orders.shop.svc"])}),
+    ],
+    ids=["a self-signed CA", "the root of a CA", "the root of a server certificate"],
+)
+def test_members_name_another_key_identifier_only_after_applications_have_reloaded(old, new):
+    def is_trusted(observed, roots):
+        return pki.is_signed(
+            [each for each in pki.certificates(observed.secrets[A].data["server.crt"]) if each not in roots][-1],
+            by=roots,
+        )
+
+    renewed = offering(in_stage(6, offering(STABLE, root=ROOT, **old)), root=RENEWED_ROOT, **new)
+    waiting, done = in_stage(3, renewed), in_stage(6, renewed)
+    assert waiting.secrets[CLIENT].data["ca.crt"] == RENEWED_ROOT.certificate + ROOT.certificate
+    assert (is_trusted(waiting, ROOT.certificate), is_trusted(done, ROOT.certificate)) == (True, False)
+    assert done.secrets[CLIENT].data["ca.crt"] == RENEWED_ROOT.certificate
+    assert is_trusted(done, RENEWED_ROOT.certificate)
+    assert steps_of(decide(done)) == set()
+
+
+def test_a_root_whose_serial_number_is_named_is_not_replaced_by_its_renewal():
+    def issued(root):
+        parsed = x509.load_pem_x509_certificate(root.certificate)
+        named = x509.AuthorityKeyIdentifier(None, [x509.DirectoryName(parsed.subject)], parsed.serial_number)
+        return foreign("etcd", by=root, dns=["orders.shop.svc"], extensions=[named])
+
+    before, renewed = in_stage(6, offering(STABLE, server=issued(ROOT), root=ROOT)), foreign("root", key_of=ROOT)
+    assert isinstance(ca_changes(offering(before, server=issued(ROOT), root=ROOT))[CLIENT_CA], Copy)
+    assert isinstance(ca_changes(offering(before, server=issued(renewed), root=renewed))[CLIENT_CA], Start)
 
 
 def test_the_operator_neither_renews_nor_rotates_a_users_ca():

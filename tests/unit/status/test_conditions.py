@@ -291,3 +291,19 @@ def test_node_loss_recovery_says_how_long_it_waits_or_why_it_is_disabled() -> No
 def _message(observed: Observation, kind: str) -> str:
     found = next(entry for entry in status_of(observed)["conditions"] if entry["type"] == kind)
     return str(found["message"])
+
+
+@pytest.mark.parametrize(("failing", "available"), [(1, "True"), (3, "False")])
+def test_members_that_accept_no_new_connection_are_reported(failing, available):
+    broken = {name: replace(STABLE.etcd.views[name], connection_problem="TLS: expired") for name in MEMBERS[:failing]}
+    observed = replace(STABLE, etcd=replace(STABLE.etcd, views={**STABLE.etcd.views, **broken}))
+    status = status_of(observed)
+    found = {each["type"]: each for each in status["conditions"]}
+    assert (found["Available"]["status"], found["HasQuorum"]["status"], status["phase"]) == (
+        available,
+        "True",
+        "Degraded",
+    )
+    assert found["Degraded"]["reason"] == "ConnectionsFail"
+    assert f"new connections to {', '.join(sorted(broken))} fail" in found["Degraded"]["message"]
+    assert "TLS: expired" in found["Degraded"]["message"]
