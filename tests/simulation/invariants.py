@@ -263,7 +263,7 @@ def _expands_one_volume(world: World, call: Call, *, late: bool) -> None:
 
 def _finds_no_place(world: World, member: str) -> bool:
     """Return whether the member has no Pod, or Kubernetes has no node for it."""
-    pod = world.server.find(Kind.POD, NAMESPACE, member)
+    pod = world.observed.find(Kind.POD, NAMESPACE, member)  # the same reconcile may have created it since
     return pod is None or any(
         entry["type"] == "PodScheduled" and entry["status"] == "False" for entry in pod["status"].get("conditions", ())
     )

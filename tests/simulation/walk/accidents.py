@@ -1,6 +1,5 @@
 """What goes wrong, and what ends it. A number stands for the member at that position of the record."""
 
-import json
 from dataclasses import replace
 from datetime import timedelta
 
@@ -263,7 +262,7 @@ def _outdated_copies(cluster):
     sizes = {len(world.copies[uid].log.voters) for uid in uids.values()}
     if cluster.witness.put_back or world.record.in_place or sizes != {len(world.members)}:
         return {}
-    seen = json.loads(world.lease).get(world.cluster["metadata"]["uid"], [0])[0]
+    seen = truth.seen_revision(world)
     return uids if all(seen > world.copies[uid].log.revision for uid in uids.values()) else {}
 
 

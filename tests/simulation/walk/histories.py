@@ -10,6 +10,7 @@ _ROLLBACK = (("put back", 2), ("settle",), ("others start",))
 _KNOWN_DAMAGE = (("damage", "follower"), ("hours", 25), ("settle",))
 _OLD_COPIES = (("hours", 2), ("wait", 2), ("hours", 2), ("wait", 2))
 _BEST_IS_OFF = (("slow", 2), ("write", 3), ("node off", 0), ("put one back", 1))
+_THREE_OF_3_6 = {"replicas": 3, "version": "3.6"}
 _NO_REPAIR = {"maintenance": "no repair"}
 
 PROCESSES = (
@@ -20,9 +21,11 @@ PROCESSES = (
     ({}, [("restore", "backup first")], 25),
     ({}, [("restore", "backup"), ("wait", 14), ("cancel",)], 6),
     ({}, [("restore", "backup"), ("wait", 12), ("lose", 0)], 6),
+    ({"ready": False, "from_backup": True, "version": "3.6", "pace": 1}, [("wait", 8), ("lose", 0)], 6),
     ({}, [("restore", "backup paused"), ("settle",)], 1),
     ({}, [("restore", "backup paused"), ("settle",), ("rotate",), ("defragment",), ("settle",)], 1),
-    ({}, [("node off", 0), ("restore", "backup"), ("settle",), ("stopped nodes",), ("settle",), ("nodes on",)], 3),
+    ({"version": "3.6"}, [("node off", 0), ("restore", "backup"), ("settle",), ("nodes on",)], 3),
+    (_THREE_OF_3_6, [("node off", 0), ("node off", 1), ("restore", "backup"), ("settle",), ("stopped nodes",)], 20),
     ({}, [("lose", 0), ("lose", 1), ("settle",), ("restore", "printed")], 25),
     ({"version": "3.5"}, [("version", "3.6")], 20),
     ({"version": "3.6"}, [("schedule", True), ("version", "3.7")], 20),

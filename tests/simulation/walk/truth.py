@@ -1,5 +1,6 @@
 """What is really on the volumes and in the Service, whatever the operator believes."""
 
+import json
 from dataclasses import dataclass
 
 from etcd_operator.api.restore import FINAL_PHASES
@@ -50,6 +51,11 @@ def damaged(world):
 def with_clients(world):
     """Return the members that the client Service selects."""
     return [pod["metadata"]["name"] for pod in world.server.list(Kind.POD) if SERVING in pod["metadata"]["labels"]]
+
+
+def seen_revision(world):
+    """Return the highest revision that the operator has seen of this EtcdCluster."""
+    return json.loads(world.lease).get(world.cluster["metadata"]["uid"], [0])[0] if world.cluster else 0
 
 
 def open_restores(world):

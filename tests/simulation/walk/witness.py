@@ -85,7 +85,11 @@ class Witness:
         lineage, rollback = world.lineage, world.record.rollback
         for leader in world.etcd.leaders if self.put_back and not lineage.undone else ():
             lost = (owed(world) - writes_in(leader.data)) & frozenset().union(*self.put_back.values())
-            if lost and hex_id(leader.data.cluster_id) == lineage.cluster_id:
+            if not lost or hex_id(leader.data.cluster_id) != lineage.cluster_id:
+                continue
+            if leader.data.log.revision >= truth.seen_revision(world):  # nor notice it
+                world.lineage = replace(lineage, discarded=lineage.discarded | lost)
+            else:
                 behind = {one.member for one in (leader, *world.etcd.followers(leader))}
                 world.lineage = replace(lineage, undone=lost, put_back=frozenset(behind | self.put_back.keys()))
                 self.unaccepted[lineage.cluster_id] = lost
