@@ -453,7 +453,8 @@ spec:
                     whenScaled:
                       description: |-
                         What happens to the volume of a member that is removed because of fewer replicas, or replaced.
-                        No member uses it again.
+                        No member uses it again. With Delete, the volume of a healthy member is still kept unless the
+                        remaining members were shown to have the same data.
                       type: string
                       default: Delete
                       enum: [Retain, Delete]

@@ -79,6 +79,7 @@ class Action(Word):
     HIBERNATE = "Hibernate", "It stops all members, because `spec.replicas` is 0."
     HIBERNATED = "Hibernated", "Nothing: all members have stopped."
     HOLD_MEMBERS = "HoldMembers", "After a rollback, it keeps clients away, and stops members that may have newer data."
+    KEEP_VOLUMES = "KeepVolumes", "It keeps claims that may be needed, or saves on them what it knows about their data."
     CHECK_VOLUMES = "CheckVolumes", "A member didn't start on its volume, so its next Pod checks the volume first."
     SYNC_MEMBERSHIP = "SyncMembership", "etcd's member list has changed, and the status follows it."
     SELECT_MEMBERS = "SelectMembers", "It decides which members join and which one is removed."
@@ -182,7 +183,10 @@ class WarningReason(Word):
     HASHES_NOT_COMPARED = "HashesNotCompared", "The last comparison of the members' data had no result."
     UNEVEN_SPREAD = "UnevenSpread", "The loss of one node or zone would cost the quorum."
     RESTORE_IGNORED = "RestoreIgnored", "`bootstrap.restore` was set or changed after the cluster had started."
-    UNUSED_VOLUMES = "UnusedVolumes", "A restore has left volumes, which the operator never deletes."
+    UNUSED_VOLUMES = (
+        "UnusedVolumes",
+        "A restore or a removed member has left volumes, which the operator never deletes.",
+    )
     OLD_MEMBERS_MAY_RUN = "OldMembersMayRun", "Members of a replaced cluster may still run on unreachable nodes."
     CLIENT_USER_MISSING = "ClientUserMissing", "The restored etcd doesn't have the user of the client certificate."
     CLIENT_USER_UNMANAGED = "ClientUserUnmanaged", "`auth.defaultClient` has no effect on a user that was made by hand."
@@ -229,6 +233,7 @@ class BlockReason(Word):
         "The operator isn't allowed to read nodes, so it can't tell whether one is lost.",
     )
     STALLED = "Stalled", "The operator has waited far longer than usual, for example for a finalizer or the network."
+    ON_HOLD = "OnHold", "A change waits for the end of a rollback, a restore, a rotation, or a difference of the data."
     CONFLICTING_PLANS = "ConflictingPlans", "A bug: the operator has planned two changes that are only safe alone."
     REJECTED_BY_ETCD = "RejectedByEtcd", "etcd rejects a change."
     REJECTED_BY_KUBERNETES = "RejectedByKubernetes", "The API server or an admission policy rejects a change."

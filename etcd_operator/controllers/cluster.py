@@ -109,9 +109,9 @@ class ClusterReconciler(Reconciler["Observation"]):
         stored, observed, entropy = observed, with_choices(format1.translated(observed)), self.entropy()
         try:
             decision = plan(observed, start_check=self.start_check, entropy=entropy)
+            steps = repair(observed, start_check=self.start_check, entropy=entropy) if restricted else decision.steps
         except ConflictingPlansError as error:
-            decision = _nothing(observed, error)
-        steps = repair(observed, start_check=self.start_check, entropy=entropy) if restricted else decision.steps
+            decision, steps = _nothing(observed, error), ()
         self.memory.learn(observed)
         return Decision(
             meta=observed.cluster.meta,

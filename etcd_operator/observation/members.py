@@ -16,12 +16,16 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class KnownRevision:
-    """A member's revision, and when it was observed. `cluster_id` is None if an earlier release has saved it."""
+    """A member's revision, and when it was observed. `cluster_id` is None if an earlier release has saved it.
+
+    `after` is the rollback that a user had accepted by then (`MembershipRecord.accepted_rollback`).
+    """
 
     member: str
     revision: int
     at: datetime
     cluster_id: int | None = None
+    after: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,13 +73,23 @@ class Etcd:
         statuses = (view.status for view in self.views.values() if not isinstance(view.status, Unknown))
         return tuple(sorted({alarm for status in statuses for alarm in status.alarms}))
 
+    def is_left_behind(self, member: str) -> bool:
+        """Return whether `member` confirms reads of old data, while another member confirms reads of current data.
+
+        Its volume may be from a time when it was the only member, so it has a quorum and terms of its own.
+        """
+        if member not in self.views or self.views[member].behind_at is None:
+            return False
+        return any(view.healthy and view.behind_at is None for view in self.views.values())
+
     def leads(self, member: str) -> bool:
         """Return whether `member` says that it leads, and no healthy member in a later term says otherwise.
 
         A leader that hung may give its old status, and then confirm a read as a follower (etcd-behavior.md#health).
         """
         own = self.views[member].status
-        if isinstance(own, Unknown) or own.leader_id != own.member_id:
+        if isinstance(own, Unknown) or own.leader_id != own.member_id or self.is_left_behind(member):
             return False
-        others = (view.status for view in self.views.values() if view.healthy and not isinstance(view.status, Unknown))
+        healthy = (view for name, view in self.views.items() if view.healthy and not self.is_left_behind(name))
+        others = (view.status for view in healthy if not isinstance(view.status, Unknown))
         return not any(each.raft_term > own.raft_term and each.leader_id != own.member_id for each in others)

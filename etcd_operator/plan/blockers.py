@@ -111,7 +111,7 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
             yield _of_restart(state.observed.nodes)
         return
     if membership.unmanaged:
-        yield _outdated_record(state, membership) or _unmanaged_member(membership)
+        yield _former_member(state, membership) or _outdated_record(state, membership) or _unmanaged_member(membership)
         return
     if state.record.accepts_clients:
         yield from space_blockers(state, membership)
@@ -154,6 +154,20 @@ def _is_given_up(state: ClusterState, agreed: MemberList) -> bool:
     """Return whether etcd's answer comes from a bootstrap that was given up, whose members still run."""
     given_up = {peer_url(state.identity, leaving.member, state.spec.tls) for leaving in state.record.pending_cleanup}
     return any(url in given_up for entry in agreed.members for url in entry.peer_urls)
+
+
+def _former_member(state: ClusterState, membership: Membership) -> Blocker | None:
+    """Report a voter that the operator had removed, and that an accepted rollback has brought back to etcd's list."""
+    for entry in membership.unmanaged:
+        name = member_of(state.identity, entry.peer_urls, state.spec.tls)
+        if name is not None and name not in state.observed.pods and state.record.rollback is not None:
+            message = (
+                f"the rollback has brought {name} back to etcd's member list, although it was removed. Don't start it, "
+                "because its data may be damaged or newer. Remove it again with etcdctl member remove "
+                f"{hex_id(entry.id)}"
+            )
+            return Blocker("change the members", BlockReason.UNMANAGED_MEMBER, message)
+    return None
 
 
 def _outdated_record(state: ClusterState, membership: Membership) -> Blocker | None:

@@ -1,42 +1,37 @@
 """Combines the plans of several rules, and checks the result. Every plan leaves the planner through `checked`.
 
-The check looks only at steps, so it also covers a rule that was added to the wrong list.
+The check looks only at steps, so it also covers a rule that was added to the wrong list or forgets an emergency.
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.conditions import Action
-from etcd_operator.plan.model import AddLearner, Delete, Downgrade, MoveLeader, Patch, Plan, Promote, Remove
-from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import stops_traffic
+from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.plan.holds import hold
+from etcd_operator.plan.model import REQUEUE_STABLE, Blocker, Plan, Step
+from etcd_operator.plan.operations import disrupts, operations
+from etcd_operator.plan.step_names import described, key_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
-
-STOPS_THE_CLUSTER = frozenset({Action.HIBERNATE, Action.STOP_CLUSTER, Action.CANCEL_RESTORE, Action.HOLD_MEMBERS})
-"""Actions that take the whole cluster away from clients. That is one disruption, whatever the number of Pods."""
 
 
 class ConflictingPlansError(Exception):
     """Rules have planned what is only safe alone. That is a bug of the operator, and no step may run."""
 
 
-def checked(state: ClusterState, plans: Sequence[Plan]) -> Plan:
+def combined(state: ClusterState, plans: Sequence[Plan]) -> Plan:
     """Return `plans` as one plan, with the action of the first.
 
-    Raises ConflictingPlansError if they have more than one disruption, or more than one change of the record.
+    Raises ConflictingPlansError if more than one of them changes the record.
     """
     changes = [plan for plan in plans if plan.record != state.record]
     if len(changes) > 1:
         raise ConflictingPlansError(f"two changes of the record: {'; '.join(plan.message for plan in changes)}")
-    found = [why for plan in plans for why in _disruptions(state, plan)]
-    if len(found) > 1:
-        raise ConflictingPlansError(f"two disruptions: {'; '.join(found)}")
     return Plan(
         plans[0].action,
         "; ".join(plan.message for plan in plans),
@@ -48,19 +43,24 @@ def checked(state: ClusterState, plans: Sequence[Plan]) -> Plan:
     )
 
 
-def _disruptions(state: ClusterState, plan: Plan) -> list[str]:
-    found = [step.why for step in plan.steps if _disrupts(state, step)]
-    return found[:1] if plan.action in STOPS_THE_CLUSTER else found
+def checked(state: ClusterState, plan: Plan) -> Plan:
+    """Return `plan` with a blocker in place of each step that an emergency forbids, also one that the plan records.
 
-
-def _disrupts(state: ClusterState, step: Step) -> bool:
-    """Return whether the step changes etcd, takes a member away from clients, or stops a healthy voter."""
-    match step:
-        case AddLearner() | Promote() | Remove() | MoveLeader() | Downgrade():
-            return True
-        case Patch(kind=Kind.POD):
-            return stops_traffic(step.patch)
-        case Delete(kind=Kind.POD):
-            return state.membership is not None and step.name in state.membership.in_quorum
-        case _:
-            return False
+    Raises ConflictingPlansError if more than one disruption is left.
+    """
+    moments = (state,) if plan.record == state.record else (state, state.with_record(plan.record))
+    allowed, held = list[Step](), list[Blocker]()
+    for step in plan.steps:
+        needed = operations(state, step)
+        if emergency := next(filter(None, (hold(moment, *needed) for moment in moments)), None):
+            held.append(Blocker(described(key_of(step)), BlockReason.ON_HOLD, emergency.value))
+        else:
+            allowed.append(step)
+    if len(found := [step.why for step in allowed if disrupts(state, step)]) > 1:
+        raise ConflictingPlansError(f"two disruptions: {'; '.join(found)}")
+    if not held:
+        return plan
+    plan = replace(plan, steps=tuple(allowed), blocked=(*plan.blocked, *held))
+    if allowed or plan.record != state.record:
+        return plan
+    return replace(plan, action=Action.BLOCKED, message=plan.blocked[0].message, requeue_after=REQUEUE_STABLE)

@@ -6,19 +6,20 @@ its own step, which says nothing about two at once. So the first proposal with a
 | priority | rule | why it comes here |
 | --- | --- | --- |
 | 1 | repair_corruption | while the members may have different data, any other change may spread or destroy it |
-| 2 | reconfigure | a member that is lost or joining leaves the cluster with less failure tolerance until it is done |
-| 3 | prepare_downgrade | no member may start with the lower version before the data is converted |
-| 4 | repair_no_space | clients can't write |
-| 5 | restart_next | changed settings and defragmentation can wait |
-| 6 | await_round | it only reports |
-| 7 | compare_hashes | a routine comparison pauses writes, so it runs when nothing else does |
+| 2 | compare_before_change | the members that stay must be shown to have the data of one that leaves |
+| 3 | reconfigure | a member that is lost or joining leaves the cluster with less failure tolerance until it is done |
+| 4 | prepare_downgrade | no member may start with the lower version before the data is converted |
+| 5 | repair_no_space | clients can't write |
+| 6 | restart_next | changed settings and defragmentation can wait |
+| 7 | await_round | it only reports |
+| 8 | compare_hashes | a routine comparison pauses writes, so it runs when nothing else does |
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_operator.plan.rules.corruption import compare_hashes, repair_corruption
+from etcd_operator.plan.rules.corruption import compare_before_change, compare_hashes, repair_corruption
 from etcd_operator.plan.rules.defragmentation import await_round, repair_no_space
 from etcd_operator.plan.rules.reconfiguration import reconfigure
 from etcd_operator.plan.rules.rollout import restart_next
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
 
 DISRUPTIONS: tuple[Callable[[ClusterState], Plan | None], ...] = (
     repair_corruption,
+    compare_before_change,
     reconfigure,
     prepare_downgrade,
     repair_no_space,

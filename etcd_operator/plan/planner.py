@@ -9,47 +9,48 @@ next reconcile can act on it.
 | --- | --- | --- |
 | 1 | check_preconditions | no step may run if the cluster is deleted or paused, or another object is in the way |
 | 2 | record_cluster_id | a cluster that has bootstrapped must never be bootstrapped again |
-| 3 | hibernate | with `replicas: 0` all members stop, and nothing else matters |
-| 4 | contain_rollback | nothing may be decided from the data and the member list of an earlier time |
-| 5 | restart_restore | a restore starts over before anything is decided from members that are lost |
-| 6 | select_backup | a cluster with a backup must never start empty |
-| 7 | record_restored | etcd starts only on complete data |
-| 8 | initialize | the names of the first members are saved before anything is created for them |
-| 9 | request_volume_check | a volume is checked before its member counts as lost |
-| 10 | sync_membership | the record must match etcd's member list before anything is decided from it |
-| 11 | complete_restore | clients can connect before other members join |
-| 12 | select_members | who joins and who is removed is saved before the first step for it |
-| 13 | set_version | the version of new Pods is saved before one is created |
-| 14 | forget_abandoned | it only ends a warning |
-| 15 | record_hashes | a damaged member is named before it is removed |
-| 16 | advance_round | whose turn it is to defragment is saved before its Pod is deleted |
+| 3 | keep_claims | a claim that an emergency has protected must not be deleted when it ends |
+| 4 | hibernate | with `replicas: 0` all members stop, and nothing else matters |
+| 5 | contain_rollback | nothing may be decided from the data and the member list of an earlier time |
+| 6 | restart_restore | a restore starts over before anything is decided from members that are lost |
+| 7 | select_backup | a cluster with a backup must never start empty |
+| 8 | record_restored | etcd starts only on complete data |
+| 9 | initialize | the names of the first members are saved before anything is created for them |
+| 10 | request_volume_check | a volume is combined before its member counts as lost |
+| 11 | sync_membership | the record must match etcd's member list before anything is decided from it |
+| 12 | complete_restore | clients can connect before other members join |
+| 13 | select_members | who joins and who is removed is saved before the first step for it |
+| 14 | set_version | the version of new Pods is saved before one is created |
+| 15 | forget_abandoned | it only ends a warning |
+| 16 | record_hashes | a damaged member is named before it is removed |
+| 17 | advance_round | whose turn it is to defragment is saved before its Pod is deleted |
 
 Otherwise these rules act together. A step that Kubernetes rejects for one of them doesn't stop the others. Each looks
 only at what was observed, and none relies on another one's step in the same plan.
 
 | priority | rule | what it waits for |
 | --- | --- | --- |
-| 17 | clean_up | etcd no longer lists the member |
-| 18 | apply_objects | nothing |
-| 19 | write_secrets | the CA of each certificate |
-| 20 | set_claim_owner | nothing |
-| 21 | expand_volumes | the previous volume |
-| 22 | restore_first_member | the claim of the member |
-| 23 | disarm_alarms | a leader |
-| 24 | sync_users | the Secret of each user |
-| 25 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
-| 26 | ensure_pods | the Service, Secret and claim of the member |
-| 27 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
-| 28 | back_up | nothing: Jobs take the backups |
-| 29 | retire_volumes | a claim of the restored cluster is labelled with its ID |
+| 18 | clean_up | etcd no longer lists the member |
+| 19 | apply_objects | nothing |
+| 20 | write_secrets | the CA of each certificate |
+| 21 | set_claim_owner | nothing |
+| 22 | expand_volumes | the previous volume |
+| 23 | restore_first_member | the claim of the member |
+| 24 | disarm_alarms | a leader |
+| 25 | sync_users | the Secret of each user |
+| 26 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
+| 27 | ensure_pods | the Service, Secret and claim of the member |
+| 28 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
+| 29 | back_up | nothing: Jobs take the backups |
+| 30 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
 Beside them, CAs are renewed. update_cas rotates them only if no step concerns a Secret or a member.
 
 With nothing else to do, keep_client_ca updates the copy of the client CA. NetworkPolicies are applied beside any plan,
-because the first Pod of a restore already needs its policy.
+because the first Pod of a restore already needs its policy. So is what is known about the data on each claim.
 
-check.py rejects a plan with a second disruption or a second change of the record. stalls.py reports a plan that has
-waited for too long.
+stalls.py reports a plan that has waited for too long, and requests.py what waits for the end of an emergency. Last,
+check.py removes the steps that an emergency forbids (holds.py), and rejects a plan with two disruptions.
 """
 
 from __future__ import annotations
@@ -59,21 +60,23 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.plan.blockers import blockers
-from etcd_operator.plan.check import checked
+from etcd_operator.plan.check import checked, combined
 from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.facts.rollback import with_rollback
 from etcd_operator.plan.facts.rotation import secrets_are_current
 from etcd_operator.plan.in_place.phases import restore_in_place
 from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
 from etcd_operator.plan.pins import with_pins
+from etcd_operator.plan.requests import with_waiting_requests
 from etcd_operator.plan.rollback import contain_rollback
 from etcd_operator.plan.rules.authorities import change_cas, concerns_certificates, renew_cas
 from etcd_operator.plan.rules.backups import back_up
 from etcd_operator.plan.rules.certificates import keep_client_ca, write_secrets
 from etcd_operator.plan.rules.cleanup import clean_up
-from etcd_operator.plan.rules.corruption import record_hashes
+from etcd_operator.plan.rules.data_state import keep_claims, with_data_states
 from etcd_operator.plan.rules.defragmentation import advance_round
 from etcd_operator.plan.rules.desired_members import select_members, sync_membership
+from etcd_operator.plan.rules.hashes import record_hashes
 from etcd_operator.plan.rules.lifecycle import initialize, record_cluster_id, stay_hibernated, stop_all
 from etcd_operator.plan.rules.network import with_policies
 from etcd_operator.plan.rules.objects import add_to_service, apply_objects, expand_volumes, set_claim_owner
@@ -124,7 +127,7 @@ def update_cas(state: ClusterState) -> Plan | None:
 def disrupt(state: ClusterState) -> Plan | None:
     """Return the disruption that happens now, and what those with a higher priority are waiting for."""
     proposals = disruptions(state)
-    return checked(state, proposals) if proposals else None
+    return combined(state, proposals) if proposals else None
 
 
 def enable_traffic(state: ClusterState) -> Plan | None:
@@ -140,6 +143,7 @@ def enable_traffic(state: ClusterState) -> Plan | None:
 ALONE: tuple[Callable[[ClusterState], Plan | None], ...] = (
     check_preconditions,
     record_cluster_id,
+    keep_claims,
     hibernate,
     contain_rollback,
     restart_restore,
@@ -185,9 +189,10 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     step is planned from a read that failed. Raises ConflictingPlansError if rules contradict each other.
     """
     state = with_rollback(ClusterState(observed, start_check, entropy))
-    decision = restore_in_place(state, _manage)
-    decision = with_stall(observed, _manage(state) if decision is None else checked(state, [decision]))
-    return replace(with_policies(state, decision), auth=next_auth_record(observed))
+    decision = restore_in_place(state, _manage) or _manage(state)
+    decision = with_waiting_requests(state, with_stall(observed, decision))
+    decision = with_policies(state, with_data_states(state, decision))
+    return checked(state, replace(decision, auth=next_auth_record(observed)))
 
 
 def _manage(state: ClusterState) -> Plan:
@@ -196,7 +201,7 @@ def _manage(state: ClusterState) -> Plan:
         if decision is not None:
             # What this plan solves is no longer reported.
             against = blockers(state.with_record(decision.record))
-            return replace(checked(state, [decision]), blocked=decision.blocked + against)
+            return replace(decision, blocked=decision.blocked + against)
     against = blockers(state)
     decisions = [decision for rule in TOGETHER if (decision := rule(state)) is not None]
     is_busy = any(concerns_certificates(step) for decision in decisions for step in decision.steps)
@@ -205,7 +210,7 @@ def _manage(state: ClusterState) -> Plan:
     if not decisions and (copy := keep_client_ca(state)) is not None:
         decisions = [copy]
     if decisions:
-        return replace(checked(state, decisions), blocked=against)
+        return replace(combined(state, decisions), blocked=against)
     if against:
         return Plan(Action.BLOCKED, against[0].message, state.record, blocked=against, requeue_after=REQUEUE_STABLE)
     return wait_for_members(state) or Plan(

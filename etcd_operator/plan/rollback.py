@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
-from etcd_operator.plan.check import checked
+from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.loss import claim_terminating
 from etcd_operator.plan.facts.rollback import behind, what_happened
-from etcd_operator.plan.model import Delete, Patch, Plan, save
+from etcd_operator.plan.model import Delete, Patch, Plan
 from etcd_operator.plan.rules.certificates import write_secrets
+from etcd_operator.plan.rules.data_state import mark_superseded
 from etcd_operator.plan.rules.objects import apply_objects, set_claim_owner
 from etcd_operator.plan.rules.pods import ensure_pods
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import HELD, SERVING, TRUE
+from etcd_operator.resources.ownership import HELD, SERVING
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -27,13 +27,12 @@ def contain_rollback(state: ClusterState) -> Plan | None:
     """Keep clients away and stop held members. Until a user accepts the rollback, only keep the others running."""
     rollback, stops = state.record.rolled_back, hold_members(state)
     if rollback is None:
-        return stops or _retain_held_claims(state) or _mark_held_claims(state)
+        return stops or mark_superseded(state)
     rules = (apply_objects, write_secrets, set_claim_owner, ensure_pods)
     plans = [plan for plan in (stops, *(rule(state) for rule in rules)) if plan is not None]
-    steps = tuple(step for plan in plans for step in plan.steps if not _deletes_claim(step))
-    if not steps:
+    if not any(plan.steps for plan in plans):
         return Plan(Action.BLOCKED, what_happened(state.observed.cluster, rollback), state.record)
-    return replace(checked(state, plans), steps=steps)
+    return combined(state, plans)
 
 
 def hold_members(state: ClusterState) -> Plan | None:
@@ -57,33 +56,3 @@ def _stops(state: ClusterState) -> Iterator[Step]:
         ):
             patch = {"metadata": {"labels": {SERVING: None}}}
             yield Patch(Kind.POD, pod.meta, patch, f"{name} gets no traffic, because the data was rolled back")
-
-
-def _retain_held_claims(state: ClusterState) -> Plan | None:
-    """Keep the claims of held members when they are replaced. A user may still want the writes."""
-    record = state.record
-    cleanup = tuple(
-        replace(each, retain_volume=True) if each.member in record.held else each for each in record.pending_cleanup
-    )
-    if cleanup == record.pending_cleanup:
-        return None
-    why = f"keeping the claims of {', '.join(record.held)}, which may have data from before the rollback"
-    return save(Action.HOLD_MEMBERS, why, replace(record, pending_cleanup=cleanup))
-
-
-def _mark_held_claims(state: ClusterState) -> Plan | None:
-    """Mark the claims of replaced members, so that no restore takes them for the best of the cluster's volumes."""
-    record = state.record
-    claims = (state.observed.claims.get(name) for name in record.held if name not in record.all_members)
-    steps = tuple(
-        Patch(
-            Kind.CLAIM, claim.meta, {"metadata": {"annotations": {HELD: TRUE}}}, f"{claim.member} has another history"
-        )
-        for claim in claims
-        if claim is not None and HELD not in claim.meta.annotations
-    )
-    return Plan(Action.HOLD_MEMBERS, steps[0].why, record, steps) if steps else None
-
-
-def _deletes_claim(step: Step) -> bool:
-    return isinstance(step, Delete) and step.kind is Kind.CLAIM

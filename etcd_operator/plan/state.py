@@ -11,6 +11,7 @@ from etcd_operator.etcd.versions import knows_flag, parse_version, running_versi
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.model import Plan
 from etcd_operator.resources.authorities import read_authorities
+from etcd_operator.resources.data_state import DataState, state_in
 from etcd_operator.resources.names import SUFFIX_ALPHABET, SUFFIX_LENGTH, Identity, member_name, member_of, peer_url
 from etcd_operator.resources.pod import tag
 from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since, made_of, pin_of, repository_of
@@ -92,6 +93,12 @@ class ClusterState:
         claim = self.observed.claims.get(member)
         holds = None if claim is None else claim.capacity or claim.size
         return replace(self._with_safe_image(member), storage=replace(self.spec.storage, volume_bytes=holds))
+
+    @cached_property
+    def saved_states(self) -> dict[str, DataState]:
+        """The voters whose claims say that their data is wrong, or may be."""
+        claims = ((name, self.observed.claims.get(name)) for name in self.record.voters)
+        return {name: found for name, claim in claims if claim and (found := state_in(claim.meta.annotations))}
 
     @cached_property
     def wrong_pins(self) -> dict[str, Pin]:
@@ -292,6 +299,7 @@ def read_membership(state: ClusterState) -> Membership | None:
         for name, entry in voters.items()
         if (name in statuses and views[name].healthy and statuses[name].member_id == entry.id)
         or (name not in statuses and name in current)
+        if not state.observed.etcd.is_left_behind(name)
     )
     return Membership(
         voters=voters,

@@ -10,6 +10,7 @@ that, only those steps run that need no new record: they restore what the member
 | delete a Pod | if it has ended | it can only be recreated afterwards |
 | stop traffic and held members after a rollback | yes | each write would make it worse |
 | label a Pod or a claim | yes | otherwise a new Pod would receive no client traffic |
+| save what is known about a claim's data | yes | a restore relies on it |
 | write a Secret | unless it lets a member start with an empty volume | members need their certificates |
 | create, expand or delete a claim, delete anything else | no | after a crash the reason would be unknown |
 | change etcd's members, leader or data format | no | the next reconcile must know about it after a crash |
@@ -23,12 +24,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.conditions import Action
+from etcd_operator.plan.check import checked
 from etcd_operator.plan.facts.credentials import may_bootstrap
 from etcd_operator.plan.facts.rollback import with_rollback
-from etcd_operator.plan.model import Create, Delete, Patch, WriteSecret
+from etcd_operator.plan.model import Create, Delete, Patch, Plan, WriteSecret
 from etcd_operator.plan.planner import enable_traffic
 from etcd_operator.plan.rollback import hold_members
 from etcd_operator.plan.rules.certificates import write_secrets
+from etcd_operator.plan.rules.data_state import with_data_states
 from etcd_operator.plan.rules.objects import apply_objects
 from etcd_operator.plan.rules.pods import ensure_pods
 from etcd_operator.plan.rules.preconditions import check_preconditions
@@ -39,7 +43,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from etcd_operator.observation import Observation
-    from etcd_operator.plan.model import Plan, Step
+    from etcd_operator.plan.model import Step
     from etcd_operator.resources.pod import OperatorImage
 
 _RULES: tuple[Callable[[ClusterState], Plan | None], ...] = (
@@ -60,7 +64,8 @@ def repair(observed: Observation, *, start_check: OperatorImage, entropy: bytes)
         return ()
     decisions = (rule(state) for rule in _RULES)
     steps = (step for decision in decisions if decision is not None for step in decision.steps)
-    return tuple(step for step in steps if _needs_no_record(state, step))
+    allowed = tuple(step for step in steps if _needs_no_record(state, step))
+    return checked(state, with_data_states(state, Plan(Action.APPLY_OBJECTS, "", state.record, allowed))).steps
 
 
 def _needs_no_record(state: ClusterState, step: Step) -> bool:

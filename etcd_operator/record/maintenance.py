@@ -55,7 +55,7 @@ class HashCheck:
     The last attempt was at `tried_at`, during the alarm CORRUPT or not, and `failure` is why it had no result.
     `compared` are the members of the last result, and `groups` have them by hash if they differ. All voters last agreed
     at `agreed_at`: those are `trusted`, unless they may have received a snapshot since. `damaged` members are being
-    removed, as decided at `repaired_at`. `unchecked` members start without etcd's own check, and get no traffic.
+    removed, as decided at `repaired_at`. `unchecked` members start without etcd's own check of their data.
     """
 
     tried_at: datetime | None = None
@@ -68,10 +68,6 @@ class HashCheck:
     damaged: tuple[str, ...] = ()
     repaired_at: datetime | None = None
     unchecked: tuple[str, ...] = ()
-
-    def suspects(self, member: str) -> bool:
-        """Return whether clients must not reach the member, because its data is damaged or may be."""
-        return member in self.damaged or member in self.unchecked
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.restore import InPlacePhase
+from etcd_operator.api.times import timestamp
 from etcd_operator.record.maintenance import Maintenance
 from etcd_operator.record.restore import Replaced, Restore, RestorePhase
 
@@ -74,6 +75,14 @@ class MembershipRecord:
     def rolled_back(self) -> Rollback | None:
         """The rollback that no user has accepted; None if there is none."""
         return self.rollback if self.rollback is not None and self.rollback.accepted_at is None else None
+
+    @property
+    def accepted_rollback(self) -> str:
+        """The value with which a user has accepted the last rollback; empty if that isn't accepted, or there is none.
+
+        Revisions are saved with it, so no clock is needed to tell those that the user has given up from later ones.
+        """
+        return "" if self.rollback is None or self.rolled_back else timestamp(self.rollback.since)
 
     @property
     def held(self) -> tuple[str, ...]:

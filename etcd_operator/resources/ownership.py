@@ -51,8 +51,14 @@ ACCEPT_ROLLBACK = f"{GROUP}/accept-rollback"
 HELD = f"{GROUP}/held"
 """The scheduling gate and annotation of a Pod whose member must not start, because it may have the newest data.
 
-Its claim gets the annotation when the member is replaced.
+Its claim gets the annotation when a user accepts the rollback.
 """
+
+DATA_STATE = f"{GROUP}/data-state"
+"""The annotation of a claim whose data is known or suspected to be wrong (data_state.py)."""
+
+DATA_REVISION = f"{GROUP}/data-revision"
+"""The annotation of such a claim with the revision at which outdated data was found."""
 
 SERVING = f"{GROUP}/serving"
 """Marks the Pods of voters that serve clients. The operator adds it to running Pods; no builder sets it.
@@ -119,6 +125,11 @@ def serving_label() -> dict[str, str]:
 def traffic_stop(at: datetime) -> Json:
     """Return the patch that removes the Pod of a voter from the client Service before the voter stops."""
     return {"labels": {SERVING: None}, "annotations": {TRAFFIC_STOPPED_AT: f"{at.timestamp():.3f}"}}
+
+
+def starts_traffic(patch: Json) -> bool:
+    """Return whether this patch of a Pod adds it to the client Service."""
+    return patch.get("metadata", {}).get("labels", {}).get(SERVING) is not None
 
 
 def stops_traffic(patch: Json) -> bool:

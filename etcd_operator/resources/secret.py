@@ -30,6 +30,7 @@ the operator replaces it with `names.BOOTSTRAP_DISABLED`.
 """
 
 MINIMUM_REVISION, MINIMUM_REVISION_AT = "minimum-revision", "minimum-revision-at"
+MINIMUM_REVISION_AFTER = "minimum-revision-after"
 """In a member's Secret: a revision that its database certainly has, and when that was saved."""
 
 CERTIFICATE, KEY, CA_BUNDLE = "tls.crt", "tls.key", "ca.crt"

@@ -11,6 +11,7 @@ from etcd_operator.etcd.client import CORRUPT, NO_SPACE
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.rollback import what_happened
+from etcd_operator.resources.data_state import BY_HASH, state_in
 from etcd_operator.status.backups import backup_health
 from etcd_operator.status.health import is_hibernated, member_phase, members
 
@@ -186,7 +187,8 @@ def degraded_reason(observed: Observation, plan: Plan, state: Health) -> tuple[R
         return Reason.CONNECTIONS_FAIL, failing
     if raised := observed.etcd.alarms:
         return Reason.ALARM, _raised(*raised)
-    if observed.cluster.record.maintenance.hashes.groups:
+    claims = (claim for name, claim in observed.claims.items() if name in plan.record.voters)
+    if plan.record.maintenance.hashes.groups or any(state_in(each.meta.annotations) in BY_HASH for each in claims):
         return Reason.DATA_DIFFERS, "the hashes of the members differ, so clients may read different values"
     if state.voters < asked and state.failure_tolerance == 0:
         return (

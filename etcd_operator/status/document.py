@@ -52,6 +52,9 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
     identity = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)
     saved = "lastKnownRevision" in cluster.status and state.has_quorum is None
     lost = record.accepts_clients and not is_hibernated(observed, state) and (state.has_quorum is False or saved)
+    # The write that accepts a rollback also drops the revision that is given up.
+    is_given_up = cluster.record.rolled_back is not None and bool(record.accepted_rollback)
+    shows_revision = (lost or is_hibernated(observed, state)) and not is_given_up
     entries = [_member(observed, name, entry) for name, entry in members(observed)]
     if lost:
         entries = [_with_last_revision(entry, cluster.status, memory) for entry in entries]
@@ -78,7 +81,7 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "backup": backup_health(observed).to_json() or None,
         "auth": auth_status(observed, plan.auth or cluster.auth),
         "networkPolicies": policies_status(observed),
-        "lastKnownRevision": of_all(memory, cluster.status) if lost or is_hibernated(observed, state) else None,
+        "lastKnownRevision": of_all(memory, cluster.status) if shows_revision else None,
         "recovery": recovery(observed, plan, memory),
         "members": entries,
         "phase": str(phase),

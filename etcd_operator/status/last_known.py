@@ -58,14 +58,14 @@ class HighestRevisions:
     def text(self, *, max_bytes: int) -> tuple[str, int]:
         """Return it in at most `max_bytes` bytes, and the number of clusters that were left out.
 
-        It is compact JSON: UID to revision, member, seconds since the epoch and cluster ID. Clusters whose revision
-        hasn't changed for the longest time are left out first.
+        It is compact JSON: UID to revision, member, seconds since the epoch, cluster ID and accepted rollback.
+        Clusters whose revision hasn't changed for the longest time are left out first.
         """
         entries: list[str] = []
         left, revisions = max_bytes - len("{}"), self._revisions
         for cluster, found in sorted(revisions.items(), key=lambda item: item[1].at, reverse=True):
             said = [found.revision, found.member, int(found.at.timestamp())]
-            said += [] if found.cluster_id is None else [hex_id(found.cluster_id)]
+            said += [] if found.cluster_id is None else [hex_id(found.cluster_id), *filter(None, [found.after])]
             entry = f"{json.dumps(cluster)}:{json.dumps(said, separators=(',', ':'))}"
             left -= len(entry) + len(",")
             if left < 0:
@@ -102,6 +102,8 @@ def _known_revision(said: Any) -> KnownRevision:
             return KnownRevision(member, int(revision), datetime.fromtimestamp(seconds, UTC))
         case [revision, member, seconds, str(cluster_id)]:
             return replace(_known_revision([revision, member, seconds]), cluster_id=int(cluster_id, 16))
+        case [revision, member, seconds, cluster_id, str(after)]:
+            return replace(_known_revision([revision, member, seconds, cluster_id]), after=after)
     raise ValueError("an entry is not a revision, a member and seconds since the epoch")
 
 
@@ -126,7 +128,9 @@ class LastKnownState:
         known = [self._known(cluster)]
         if saved is not None:
             at = datetime.fromisoformat(saved["at"])
-            known.append(KnownRevision(saved["member"], saved["revision"], at, record.cluster_id))
+            known.append(
+                KnownRevision(saved["member"], saved["revision"], at, record.cluster_id, record.accepted_rollback)
+            )
         valid = (each for each in known if each is not None and each.cluster_id == record.cluster_id)
         current = (each for each in valid if not _is_given_up(each, cluster))
         return max(current, key=lambda each: each.revision, default=None)
@@ -143,9 +147,10 @@ class LastKnownState:
             if isinstance(view.status, Unknown) or is_tentative or name in record.superseded:
                 continue
             found = self.last.get(name)
-            if found is None or found.revision != view.status.revision or view.healthy:
-                self.last[name] = KnownRevision(name, view.status.revision, observed.at, record.cluster_id)
-            self.ever.learn(cluster, KnownRevision(name, view.status.revision, observed.at, record.cluster_id))
+            seen = KnownRevision(name, view.status.revision, observed.at, record.cluster_id, record.accepted_rollback)
+            if found is None or found.revision != seen.revision or view.healthy:
+                self.last[name] = seen
+            self.ever.learn(cluster, seen)
         self.highest = self.ever.learn(cluster, None)
 
     def _known(self, cluster: Cluster) -> KnownRevision | None:
@@ -156,9 +161,9 @@ class LastKnownState:
 
 def _is_given_up(known: KnownRevision, cluster: Cluster) -> bool:
     """Return whether a user has accepted the loss of this revision."""
-    rollback = cluster.record.rollback
-    accepted = None if rollback is None else rollback.accepted_at
-    return accepted is not None and known.at.replace(microsecond=0) <= accepted
+    record = cluster.record
+    is_same_cluster = known.cluster_id in {None, record.cluster_id}
+    return is_same_cluster and record.accepted_rollback not in {"", known.after}
 
 
 def of_member(memory: LastKnownState, name: str, saved: Json) -> Json | None:

@@ -16,6 +16,7 @@ from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.facts.in_place import earlier_claims, earlier_cluster_id
 from etcd_operator.plan.facts.rollback import accept_command, candidates, what_happened
+from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState, state_in
 from etcd_operator.status.last_known import of_all, of_member
 
 if TYPE_CHECKING:
@@ -37,7 +38,8 @@ def recovery(observed: Observation, plan: Plan, memory: LastKnownState) -> Json 
         return _without_quorum(observed, hex_id(plan.record.cluster_id or 0), memory)
     if BlockReason.EARLIER_VOLUMES not in reasons or not (claims := sorted(earlier_claims(observed))):
         return None
-    words, cluster_id = f"A deleted EtcdCluster has left {', '.join(claims)}.\n", earlier_cluster_id(observed)
+    left = ", ".join(f"{name}{_remark(_state(observed, name))}" for name in claims)
+    words, cluster_id = f"A deleted EtcdCluster has left {left}.\n", earlier_cluster_id(observed)
     if cluster_id is None:
         way = (
             "They have no label with the cluster ID. To restore from one, apply an EtcdRestore with volumes.claimName. "
@@ -53,25 +55,32 @@ def _without_quorum(observed: Observation, cluster_id: str, memory: LastKnownSta
     highest = (of_all(memory, status) or {}).get("revision")
     gone = {name: why for name in record.all_members if (why := _why_gone(observed, name))}
     away = {name: node for name in record.all_members if name not in gone and (node := _lost_node(observed, name))}
+    bad = {name: found for name in record.all_members if name not in gone and (found := _state(observed, name))}
     lines = [
-        f"{name}  {gone.get(name) or _survivor(observed, name, away.get(name), memory)}" for name in record.all_members
+        f"{name}  {gone.get(name) or _survivor(observed, name, away.get(name), memory)}{_remark(bad.get(name))}"
+        for name in record.all_members
     ]
     lines += [] if highest is None else [f"The highest revision seen is {highest}."]
     nodes, needed = ", ".join(sorted(set(away.values()))), quorum(len(record.voters))
-    left = [name for name in record.voters if name not in gone]
+    good = [name for name in record.voters if name not in gone and name not in bad]
+    left = record.named & observed.claims.keys() - gone.keys()
+    unusable = {name for name in left if _state(observed, name) in ONLY_IF_NAMED}
     ways: list[str] = []
-    fields: Json = {}
-    if len(left) >= needed:
+    if len(good) >= needed:
         ways.append(f"Bring {nodes or 'the members'} back: nothing is lost.")
-    if record.named & observed.claims.keys() - gone.keys() - away.keys():
+    if left - unusable - away.keys():
         first = f"Switch {nodes} off, and restore" if nodes else "Restore"
-        whole = len([name for name in left if name not in away]) >= needed
+        whole = len([name for name in good if name not in away]) >= needed
         loss = "nothing is lost" if whole else "the last writes are lost if only the other members had them"
         ways.append(f"{first} from the volumes (status.recovery.fromVolumes): {loss}.")
-        fields["fromVolumes"] = _from_volumes(observed, cluster_id)
-    elif away:
+    elif left - unusable:
         ways.append(f"Bring {nodes} back, and restore from the volumes (status.recovery.fromVolumes).")
-        fields["fromVolumes"] = _from_volumes(observed, cluster_id)
+    elif left:
+        ways.append(
+            "Restore from a volume whose data may be wrong (status.recovery.fromVolumes): add its name as claimName."
+        )
+    comment = "" if left - unusable else f"\n    # claimName: {' or '.join(sorted(left))}"
+    fields = {"fromVolumes": _from_volumes(observed, cluster_id, comment)} if left else {}
     way, from_backup = _backup_way(observed, cluster_id)
     return {"plan": _text(lines, [*ways, way]), **fields, **from_backup}
 
@@ -122,6 +131,16 @@ def _why_gone(observed: Observation, member: str) -> str:
         return f"volume from an earlier time, revision {pod.problem.revision}"
     cause = None if pod is None or pod.problem is None else pod.problem.cause
     return {Cause.DATA_LOST: "volume empty", Cause.DATA_CORRUPTED: "data damaged"}.get(cause, "") if cause else ""
+
+
+def _state(observed: Observation, name: str) -> DataState | None:
+    """Return what the claim says about its data."""
+    claim = observed.claims.get(name) or observed.kept_claims[name]
+    return state_in(claim.meta.annotations)
+
+
+def _remark(state: DataState | None) -> str:
+    return "" if state is None else f" ({state.meaning})"
 
 
 def _lost_node(observed: Observation, member: str) -> str | None:

@@ -6,20 +6,24 @@ from dataclasses import dataclass
 from math import ceil
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.cluster import IfMissing
+from etcd_operator.api.cluster import IfMissing, WhenScaled
 from etcd_operator.api.conditions import WarningReason
+from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import single_point_of_failure, survives_loss
 from etcd_operator.observation import Unknown, places_of
+from etcd_operator.plan.holds import Operation, forbidding, recorded_emergencies
+from etcd_operator.resources.data_state import state_in
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_FOR, is_replaced
 from etcd_operator.status.access import auth_warnings
 from etcd_operator.status.backup_warnings import backup_warnings
 from etcd_operator.status.capacity import almost_full, low_memory, small_volume
 from etcd_operator.status.certificates import certificate_warnings
+from etcd_operator.status.health import members
 from etcd_operator.status.maintenance import fragmented, uncompared
 from etcd_operator.status.versions import known_defect
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Container, Iterator, Mapping
 
     from etcd_operator.api.cluster import Json, PodSettings
     from etcd_operator.observation import Node, Observation
@@ -113,7 +117,29 @@ def _unused_volumes(observed: Observation) -> str | None:
             "a restore has created volumes that no member uses. Once you have checked the cluster's data, delete them: "
             f"kubectl -n {observed.cluster.namespace} delete pvc {' '.join(unused)}"
         )
-    return "; ".join(found) or None
+    return "; ".join((*found, *_of_removed_members(observed, used))) or None
+
+
+def _of_removed_members(observed: Observation, used: Container[str]) -> Iterator[str]:
+    """Yield why the claims of removed members are kept, although the spec asks for their deletion.
+
+    The status may be outdated, so only a quorum can say that a member has left. Nothing is advised in an emergency.
+    """
+    cluster = observed.cluster
+    record, listed = cluster.record, {name for name, _ in members(observed)}
+    if isinstance(observed.etcd.members, Unknown) or forbidding(recorded_emergencies(record), Operation.DELETE_CLAIM):
+        return
+    kept = {
+        name: state_in(claim.meta.annotations)
+        for name, claim in sorted(observed.claims.items())
+        if name not in used and name not in listed and not claim.meta.deleting
+        if claim.meta.labels.get(CLUSTER_ID) == hex_id(record.cluster_id or 0)
+    }
+    if kept and cluster.spec.storage.when_scaled is WhenScaled.DELETE:
+        for name, state in kept.items():
+            why = "the remaining members weren't shown to have the same data" if state is None else state.meaning
+            yield f"the claim of the removed member {name} is kept: {why}"
+        yield f"after you have checked the data, run kubectl -n {cluster.namespace} delete pvc {' '.join(kept)}"
 
 
 def _spread_warning(observed: Observation) -> str | None:

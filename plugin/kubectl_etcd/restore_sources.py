@@ -5,8 +5,10 @@ from __future__ import annotations
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
+from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.quorum import quorum
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, HELD, is_replaced
+from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState, state_in
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
 from etcd_operator.resources.quantity import whole_number
 from kubectl_etcd import backups, clusters
 from kubectl_etcd.clusters import label, name_of
@@ -90,7 +92,7 @@ def _of_backup(kube: Kube, health: Health, backup: Json, store: str | None) -> S
 def from_volumes(kube: Kube, health: Health, claim: str | None) -> Source:
     """Return the source for the cluster's own volumes, or those of a deleted EtcdCluster. Raises PluginError."""
     rolled_back = health.status.get("phase") == "RolledBack"
-    if health.has_quorum and not rolled_back and health.status.get("clusterID"):
+    if health.has_quorum and health.status.get("clusterID") and not rolled_back and _is_own_good_data(health, claim):
         raise PluginError(
             f"a quorum of {health.name} serves with all data of its volumes: nothing needs to be restored"
         )
@@ -99,19 +101,33 @@ def from_volumes(kube: Kube, health: Health, claim: str | None) -> Source:
     names = _with_id(claims, cluster_id, claim)
     if not names:
         raise PluginError(f"no claim has data of cluster {cluster_id}: use --from-backup")
+    states = {name_of(each): state for each in claims if (state := _state(each))}
     voters = [member for member in health.voters if member.name in ([claim] if claim else names)]
-    answering = [member for member in voters if member.answer is not None]
+    good = [member for member in voters if member.name not in states]
+    answering = [member for member in good if member.answer is not None]
     if health.status.get("clusterID") and health.voters and not voters:
         lost = "all writes since the member of that volume left the cluster, which may be long ago"
     elif rolled_back:
         lost = "the writes since the rollback. Those that it dropped return if a volume has them"
     elif claim is None and health.voters and len(answering) >= quorum(len(health.voters)):
         lost = "nothing, if the logs of a majority can be read"
-    elif claim is None and (len(voters) >= quorum(len(health.voters)) or not health.voters):
+    elif claim is None and (len(good) >= quorum(len(health.voters)) or not health.voters):
         lost = "nothing if a majority of the volumes can be read, otherwise possibly the last writes"
     else:
         lost = "the last writes, if only the other members had them"
+    if claim in states:
+        lost += f". Take care with {claim}: {states[claim].meaning}"
     return _of_volumes(health, "from-volumes", cluster_id, names, claim, lost)
+
+
+def _is_own_good_data(health: Health, claim: str | None) -> bool:
+    """Return whether the source is a member's volume, and nothing says that the members have different data."""
+    reasons = {each["reason"] for each in health.status.get("plan", {}).get("blocked", ())}
+    return BlockReason.CORRUPT not in reasons and claim in {None, *(member.name for member in health.members)}
+
+
+def _state(claim: Json) -> DataState | None:
+    return state_in(claim["metadata"].get("annotations", {}))
 
 
 def undo(kube: Kube, health: Health, claim: str | None) -> Source:
@@ -148,9 +164,12 @@ def _claims(kube: Kube, health: Health) -> list[Json]:
 
 
 def _with_id(claims: list[Json], cluster_id: str, wanted: str | None) -> list[str]:
-    """Return the claims that the operator would use. One that a rollback has left behind counts only if it is named."""
-    own = (each for each in claims if label(each, CLUSTER_ID) == cluster_id)
-    names = [name_of(each) for each in own if wanted or HELD not in each["metadata"].get("annotations", {})]
+    """Return the claims that the operator would use. One with wrong data counts only if it is named."""
+    own = {name_of(each): _state(each) for each in claims if label(each, CLUSTER_ID) == cluster_id}
+    names = [name for name, state in own.items() if wanted or state not in ONLY_IF_NAMED]
+    if own and not names:
+        found = "; ".join(f"{name}: {state.meaning}" for name, state in own.items() if state)
+        raise PluginError(f"the operator can't choose a volume ({found}): choose one with --claim")
     if wanted is not None and wanted not in names:
         raise PluginError(f'"{wanted}" is not a claim with data of cluster {cluster_id}.{nearest(wanted, names)}')
     return names

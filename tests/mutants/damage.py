@@ -10,7 +10,7 @@ ALL = (
     ),
     *mutations(
         "controllers/backup/plan.py",
-        ("no backup starts during a rollback", "    if cluster.record.rolled_back:", "    if False:"),
+        ("no backup starts during a rollback", "if emergency := _emergency(cluster):", "if emergency := None:"),
         ("no backup is pruned during a rollback", "if is_wrong and not job.ended", "if False"),
     ),
     *mutations(
@@ -23,12 +23,32 @@ ALL = (
     ),
     *mutations(
         "plan/facts/hashes.py",
-        ("only trusted members count toward the majority", " & {*hashes.trusted} & ", " & "),
-        ("a damaged member is replaced only if the spec allows it", " or not settings.replace_corrupt", ""),
+        ("only trusted members count toward the majority", "len(trusted & {*group})", "len(group)"),
+        ("a trusted minority outvotes no majority", " and 2 * votes >= len(voters)", ""),
+        ("a tie of trusted members decides nothing", " and 2 * votes > len(trusted)", ""),
+        ("a damaged member is replaced only if the spec allows it", " and state.spec.maintenance.replace_corrupt", ""),
+        ("a claim remembers that its member is damaged", "}) | _saved_as(state, DataState.DAMAGED)", "})"),
+        ("a member that may have the only right data isn't removed", " and not may_be_needed", ""),
     ),
     *mutations(
-        "plan/facts/in_place.py",
-        ("the history before an accepted rollback is no source", "        if name not in given_up\n", ""),
+        "plan/facts/comparisons.py",
+        (
+            "a healthy member leaves only after a comparison",
+            "leaving.member if can_answer and is_due else None",
+            "None",
+        ),
+    ),
+    *mutations(
+        "plan/facts/minimum_revision.py",
+        ("a revision that a user has given up doesn't count", " or (accepted and after != accepted.encode())", ""),
+    ),
+    *mutations(
+        "plan/state.py",
+        (
+            "a member with a quorum of its own doesn't count",
+            "        if not state.observed.etcd.is_left_behind(name)\n",
+            "",
+        ),
     ),
     *mutations(
         "plan/facts/rollback.py",
@@ -38,49 +58,60 @@ ALL = (
     ),
     *mutations(
         "plan/in_place/volumes.py",
+        ("an outdated volume never wins by its term", "return is_preferred, log.revision", "return True, log.revision"),
+        ("a bad volume doesn't count toward the majority", " - survey.verdicts.keys()", ""),
+        ("a damaged volume is no source", "{DataState.DAMAGED, DataState.SUPERSEDED}", "{DataState.SUPERSEDED}"),
         (
-            "after a rollback the newer volume beats a later term",
-            "return log.revision * is_newer, log.term",
-            "return log.term",
+            "the history before an accepted rollback is no source",
+            "{DataState.DAMAGED, DataState.SUPERSEDED}",
+            "{DataState.DAMAGED}",
         ),
-        ("after a rollback a majority of the volumes isn't enough", " and rollback is None and len(", " and len("),
+        ("only a user chooses among disputed volumes", "verdict.state is DataState.DISPUTED", "False"),
+        ("a volume below its minimum revision is outdated", "log.revision < minimum_revision(state, name)", "False"),
     ),
     *mutations(
         "plan/planner.py",
         ("nothing is decided during a rollback", "    contain_rollback,\n", ""),
+        ("a claim that an emergency has protected stays", "    keep_claims,\n    hibernate", "    hibernate"),
+        ("what is known about a volume is saved", "with_data_states(state, decision)", "decision"),
     ),
     *mutations(
         "plan/rollback.py",
         ("a rollback stops traffic", "(record.rolled_back or name in (*record.held, *lacking))", "False"),
         ("a rollback stops the newer member", "name in record.held and may_run", "False and may_run"),
-        ("a rollback keeps the newer claim", "stops or _retain_held_claims(state)", "stops"),
+        ("a superseded claim is marked before its member is replaced", "stops or mark_superseded(state)", "stops"),
+    ),
+    *mutations(
+        "plan/rules/hashes.py",
+        ("a member that lagged is not trusted", " if name not in state.observed.findings.lagging", ""),
+        (
+            "members are trusted only if all voters agree",
+            "if not {*compared} >= membership.voters.keys():",
+            "if False:",
+        ),
     ),
     *mutations(
         "plan/rules/corruption.py",
-        ("a member that lagged is not trusted", " if name not in state.observed.findings.lagging", ""),
-        ("members are trusted only if all voters agree", "if {*compared} >= membership.voters.keys():", "if True:"),
-        ("no member joins while hashes differ", "under_way=True", "under_way=False"),
-        ("a damaged member loses leadership", "if membership.leader in damaged:", "if False:"),
+        ("a damaged member loses its clients", "state.membership, _stop_traffic(state)", "state.membership, None"),
+        ("a damaged member loses leadership", "membership.leader in outvoted(state)", "False"),
         ("the repair of a damaged member keeps a quorum", " if can_remove(membership, name) else None", ""),
     ),
     *mutations(
         "plan/rules/defragmentation.py",
-        ("no defragmentation starts while hashes differ", ": is_in_doubt(state),", ": False,"),
         ("the repair of NOSPACE leaves CORRUPT raised", ", only=NO_SPACE", ""),
     ),
     *mutations(
         "plan/rules/desired_members.py",
-        ("each claim is kept while the data is in doubt", "may_be_needed = is_in_doubt(state) or ", "may_be_needed = "),
-        ("a volume from an earlier time is kept", ", retain_volume=name in outdated(state)", ""),
+        ("each claim is kept while the data is in doubt", "bool(hold(state, Operation.DELETE_CLAIM)) or ", ""),
+        ("a volume from an earlier time is kept", "member in outdated(state) or member in state.saved_states", "False"),
+        (
+            "a claim is kept until a comparison",
+            "state.record.accepts_clients and may_have_data(state, member)",
+            "False",
+        ),
     ),
     *mutations(
         "plan/rules/objects.py",
-        (
-            "a member that may be damaged gets no traffic",
-            "        and not state.record.maintenance.hashes.suspects(member)\n",
-            "",
-        ),
-        ("no member gets traffic during a rollback", "        and not state.record.rolled_back\n", ""),
         (
             "a member with a rollback of its own gets no traffic",
             "(*state.record.held, *behind(state))",

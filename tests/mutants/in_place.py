@@ -38,8 +38,8 @@ ALL = (
         ("members stop first only when the backup is found", " and (spec.source.volumes or self.new.voters)", ""),
         (
             "no member stops beside an unreachable majority",
-            "if blocker := fence_blocker(self.state, request):",
-            "if blocker := None:",
+            " or fence_blocker(self.state, request):",
+            ":",
         ),
         ("the records are swapped only after the fence", "if plan := fence(self.state, request):", "if plan := None:"),
         (

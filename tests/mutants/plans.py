@@ -6,9 +6,24 @@ ALL = (
     *mutations(
         "plan/check.py",
         ("a change of the record is not lost among other plans", "changes[0].record if changes else ", ""),
-        ("a second disruption is rejected", "len(found) > 1", "False"),
-        ("stopping traffic is a disruption", "return stops_traffic(step.patch)", "return False"),
+        ("a second disruption is rejected", "if disrupts(state, step)]) > 1", "if disrupts(state, step)]) > 9"),
+        ("a forbidden step is removed", "replace(plan, steps=tuple(allowed), ", "replace(plan, "),
+        ("an emergency counts in the plan that records it", "(state, state.with_record(plan.record))", "(state,)"),
+    ),
+    *mutations(
+        "plan/operations.py",
+        ("stopping traffic is a disruption", "stops_traffic(step.patch) and not is_wrong", "False"),
         ("stopping a healthy voter is a disruption", "step.name in state.membership.in_quorum", "False"),
+        (
+            "a member that may be damaged gets no traffic",
+            "(Operation.ADMIT_SUSPECT,) if is_suspect(state, name) else ()",
+            "()",
+        ),
+    ),
+    *mutations(
+        "plan/holds.py",
+        ("CORRUPT is an emergency", "CORRUPT in state.observed.etcd.alarms", "False"),
+        ("a claim with a difference is an emergency", "not BY_HASH.isdisjoint(state.saved_states.values())", "False"),
     ),
     *mutations(
         "plan/disruptions.py",
@@ -23,7 +38,7 @@ ALL = (
         ),
         (
             "a decision is saved before any step runs",
-            "            return replace(checked(state, [decision]), blocked=decision.blocked + against)\n",
+            "            return replace(decision, blocked=decision.blocked + against)\n",
             "            break\n",
         ),
     ),
@@ -34,6 +49,7 @@ ALL = (
             "if not state.record.accepts_clients or state",
             "if state",
         ),
+        ("its steps are checked, too", "return checked(state, with_data_states(", "return (with_data_states("),
         ("nothing runs if the preconditions fail", " or check_preconditions(state) is not None:", ":"),
         ("only a Pod that has ended is deleted", "return state.observed.pods[step.name].finished", "return True"),
         (

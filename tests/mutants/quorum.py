@@ -68,8 +68,8 @@ ALL = (
         "plan/rules/desired_members.py",
         (
             "one member at a time is being removed",
-            "is not None and _still_holds(state, membership, record.removing):",
-            "is not None and not _still_holds(state, membership, record.removing):",
+            " and _still_holds(state, membership, chosen):",
+            " and not _still_holds(state, membership, chosen):",
         ),
         (
             "a member is chosen for removal only if a quorum remains",

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.agent_api.name_set import may_have
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import ConditionType
+from etcd_operator.plan.holds import Emergency, Operation, forbidding, recorded_emergencies
 from etcd_operator.plan.model import Create, Delete
 from etcd_operator.resources.backup_job import backup_job, spec_hash
 from etcd_operator.resources.kinds import Kind
@@ -123,9 +124,11 @@ def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
         yield f"EtcdCluster {name} is being deleted"
     if cluster.spec.paused:
         yield f"EtcdCluster {name} is paused"
-    if cluster.record.is_fenced:
-        yield f"EtcdCluster {name} is being restored"
-    yield from _repairs(observed, cluster)
+    if emergency := _emergency(cluster):
+        yield f"EtcdCluster {name} can't be backed up now: {emergency.value}"
+    turn = cluster.record.maintenance.turn
+    if turn is not None and abs(observed.at - turn.since) < DEFRAGMENTS_WITHIN:
+        yield f"{turn.member} is being defragmented"
     if not cluster.record.accepts_clients:
         yield f"EtcdCluster {name} has not started yet"
     if not cluster.spec.replicas:
@@ -137,14 +140,8 @@ def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
         yield f"waits for {other}: only one backup of a cluster runs at a time"
 
 
-def _repairs(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
-    maintenance = cluster.record.maintenance
-    if maintenance.turn is not None and abs(observed.at - maintenance.turn.since) < DEFRAGMENTS_WITHIN:
-        yield f"{maintenance.turn.member} is being defragmented"
-    if maintenance.hashes.groups:
-        yield f"the members of EtcdCluster {cluster.meta.name} have different data"
-    if cluster.record.rolled_back:
-        yield f"the data of EtcdCluster {cluster.meta.name} was rolled back"
+def _emergency(cluster: Cluster) -> Emergency | None:
+    return forbidding(recorded_emergencies(cluster.record), Operation.BACK_UP)
 
 
 def _ahead(observed: BackupObservation) -> Iterator[str]:
@@ -187,8 +184,9 @@ def _why_interrupted(observed: BackupObservation, job: BackupJob) -> str:
     if job.pod_ends_by is not None and observed.at - job.pod_ends_by > POD_ENDS_WITHIN:
         # Kubernetes starts no other Pod before this one has ended, which a lost node never reports.
         return "its node is lost; another Job continues"
-    record = None if observed.cluster is None else observed.cluster.record
-    is_wrong = record is not None and (record.rolled_back or record.maintenance.hashes.groups)
+    current = () if observed.cluster is None else recorded_emergencies(observed.cluster.record)
+    # The snapshot of a cluster that a restore has stopped is still right.
+    is_wrong = not {Emergency.ROLLBACK, Emergency.DATA_DIFFERS}.isdisjoint(current)
     return "the data may be wrong, so no backup may be pruned" if is_wrong and not job.ended else ""
 
 

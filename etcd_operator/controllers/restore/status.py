@@ -11,6 +11,8 @@ from etcd_operator.api.restore import FINAL_PHASES
 from etcd_operator.api.restore import InPlacePhase as Phase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
+from etcd_operator.plan.facts.in_place import restores_same_data
+from etcd_operator.plan.holds import Emergency, recorded_emergencies
 from etcd_operator.plan.in_place.phases import restore_action
 from etcd_operator.record import RestorePhase
 
@@ -79,6 +81,8 @@ def _blockers(cluster: Cluster) -> list[Json]:
 def _holds_up(blocker: Json, run: InPlace, new: MembershipRecord) -> bool:
     """Return whether the blocker concerns the restore. In Preparing, the old cluster may have blockers of its own."""
     action: str = blocker["action"]
+    if blocker["reason"] == BlockReason.ON_HOLD:  # it waits for the restore, or for the old cluster
+        return False
     is_named = action == restore_action(run.name) or action.endswith((*new.named, "-restore"))
     return is_named or run.phase is not Phase.PREPARING or blocker["reason"] == BlockReason.PAUSED
 
@@ -117,7 +121,8 @@ def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
             "nothing is restored. To replace this cluster, apply a new EtcdRestore with its ID"
         )
         return _only(Phase.REJECTED, words)
-    if spec.uses_own_volumes and _has_quorum(cluster) and not record.rolled_back:
+    alarm = [Emergency.DATA_IN_DOUBT] if BlockReason.CORRUPT in cluster.reported.blocked else []
+    if _has_quorum(cluster) and restores_same_data(spec, record, (*recorded_emergencies(record), *alarm)):
         if not _has_waited(observed):
             return _only(Phase.PENDING, f"the status of {name} says that a quorum serves: checking that")
         words = f"a quorum of {name} serves with all data of its volumes, and the operator replaces lost members"
@@ -179,7 +184,9 @@ def _lost(spec: RestoreSpec, restore: Restore, last_revision: int, *, is_verifie
         return f"writes after {restore.created_at}" + (f", at least {missing} revisions" if missing > 0 else "")
     if is_verified and missing > 0:
         return f"at least {missing} revisions"
-    return "nothing" if restore.volume.majority else "possibly the last writes"
+    if not restore.volume.majority:
+        return "possibly the last writes"
+    return "nothing" if is_verified else "unknown until the log is replayed"
 
 
 def _conditions(observed: RestoreObservation, fields: Json, blocked: str) -> list[Json]:

@@ -1,4 +1,4 @@
-"""When the members' hashes are compared, and which member is damaged (docs/adr/0017-maintenance.md)."""
+"""Which members are damaged if their hashes differ, and what can be done about it (docs/adr/0017-maintenance.md)."""
 
 from __future__ import annotations
 
@@ -7,25 +7,18 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.times import timestamp
-from etcd_operator.etcd.client import CORRUPT, NO_SPACE
+from etcd_operator.etcd.client import CORRUPT
 from etcd_operator.etcd.quorum import quorum
-from etcd_operator.plan.facts.window import is_open, now
+from etcd_operator.plan.facts.window import is_recent
+from etcd_operator.plan.holds import Emergency, emergencies
 from etcd_operator.plan.model import Blocker
+from etcd_operator.record import RemovalCause
+from etcd_operator.resources.data_state import DataState
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from datetime import datetime
 
     from etcd_operator.plan.state import ClusterState, Membership
-
-ROUTINE = timedelta(hours=23)
-"""A little less than a day, so that a short daily window isn't missed every other day."""
-
-AGAIN = timedelta(minutes=10)
-"""The time between two comparisons without a result, or while the members differ."""
-
-AGAIN_IF_URGENT = timedelta(seconds=20)
-"""The same after one without a result, while etcd or a member serves no clients."""
 
 ONE_REPAIR_IN = timedelta(weeks=1)
 """A second damaged member suggests a common cause, which a person should find."""
@@ -37,98 +30,137 @@ def has_alarm(state: ClusterState) -> bool:
 
 
 def is_in_doubt(state: ClusterState) -> bool:
-    """Return whether the members may have different data, so that none may be copied, restarted or given up."""
-    hashes = state.record.maintenance.hashes
-    watched = state.spec.maintenance is not None and state.record.accepts_clients
-    return watched and bool(has_alarm(state) or hashes.groups or hashes.unchecked)
+    """Return whether the members have different data, or may have."""
+    return not {Emergency.DATA_DIFFERS, Emergency.DATA_IN_DOUBT}.isdisjoint(emergencies(state))
 
 
-def is_comparison_due(state: ClusterState, membership: Membership) -> bool:
-    """Return whether to compare now: daily in the window, after a member has joined, and on any suspicion."""
-    record, hashes = state.record, state.record.maintenance.hashes
-    if state.spec.maintenance is None or not record.accepts_clients or hashes.damaged or len(membership.serving) <= 1:
-        return False
-    is_urgent = has_alarm(state) or not membership.serving.isdisjoint(hashes.unchecked)
-    if has_alarm(state) and not hashes.during_alarm:
-        return True
-    if hashes.failure and _is_recent(state, hashes.tried_at, AGAIN_IF_URGENT if is_urgent else AGAIN):
-        return False
-    if is_in_doubt(state):
-        is_new = membership.serving != {*hashes.compared} or bool(hashes.failure)
-        return is_new or not _is_recent(state, hashes.tried_at, AGAIN)
-    return _is_routine_due(state, membership)
+def trusted_majority(state: ClusterState) -> tuple[str, ...]:
+    """Return the group of equal hashes that is known to be right; empty if there is none.
 
-
-def _is_routine_due(state: ClusterState, membership: Membership) -> bool:
-    record, hashes = state.record, state.record.maintenance.hashes
-    if membership.serving != membership.voters.keys() or membership.learners or record.maintenance.turn is not None:
-        return False
-    if not membership.serving <= {*hashes.compared}:
-        return True
-    if not membership.serving <= {*hashes.trusted}:
-        # A member that keeps lagging must not cause one comparison after the other.
-        is_awaited = record.maintenance.running is not None or NO_SPACE in state.observed.etcd.alarms
-        return not _is_recent(state, hashes.tried_at, AGAIN_IF_URGENT if is_awaited else AGAIN)
-    return is_open(state) and not _is_recent(state, hashes.agreed_at, ROUTINE)
-
-
-def awaits_comparison(state: ClusterState, membership: Membership) -> bool:
-    """Return whether no member may restart yet: each might get the database of a leader that is damaged."""
-    hashes = state.record.maintenance.hashes
-    if state.spec.maintenance is None or membership.size == 1 or hashes.failure:
-        return False
-    return not membership.serving <= {*hashes.trusted} or is_comparison_due(state, membership)
-
-
-def _is_recent(state: ClusterState, time: datetime | None, within: timedelta) -> bool:
-    return time is not None and abs(now(state) - time) < within
-
-
-def minority(state: ClusterState, membership: Membership) -> tuple[str, ...] | str:
-    """Return the damaged members of a cluster whose hashes differ, or why the operator can't replace any.
-
-    Only trusted members count for the majority. A damaged leader copies its data to each new member.
+    Only trusted members count, because a damaged leader copies its data to each new member. They must be a quorum. An
+    even number of voters means that one is joining or leaving, so half of them are enough if the others can't match.
     """
-    hashes, settings = state.record.maintenance.hashes, state.spec.maintenance
-    majority, *others = hashes.groups
-    if len({*majority} & {*hashes.trusted} & membership.voters.keys()) < quorum(membership.size):
+    hashes, voters = state.record.maintenance.hashes, state.record.voters
+    trusted = {name for name in hashes.trusted if name in voters} - _saved_as(state, DataState.DAMAGED)
+    for group in hashes.groups:
+        votes = len(trusted & {*group})
+        if votes > 1 and 2 * votes >= len(voters) and 2 * votes > len(trusted):
+            return group
+    return ()
+
+
+def outvoted(state: ClusterState) -> frozenset[str]:
+    """Return the voters whose data has differed from that of a trusted majority, also in an earlier comparison."""
+    hashes, right = state.record.maintenance.hashes, trusted_majority(state)
+    found = {name for group in hashes.groups if right and group != right for name in group}
+    return frozenset((found | {*hashes.damaged}) & {*state.record.voters}) | _saved_as(state, DataState.DAMAGED)
+
+
+def is_disputed(state: ClusterState) -> bool:
+    """Return whether members differ of which none is known to be damaged."""
+    remaining = {*state.record.voters} - outvoted(state)
+    return sum(not remaining.isdisjoint(group) for group in state.record.maintenance.hashes.groups) > 1
+
+
+def is_suspect(state: ClusterState, member: str) -> bool:
+    """Return whether clients must not reach the member: it was outvoted, or has failed etcd's check of its data.
+
+    A healthy member fails that check, too, if its peer is damaged. So it serves again once it agrees with a majority.
+    """
+    hashes = state.record.maintenance.hashes
+    if member in outvoted(state):
+        return True
+    if member not in hashes.unchecked:
+        return False
+    peers = next((group for group in hashes.groups if member in group and member in hashes.compared), ())
+    return len(peers) < quorum(len(state.record.voters)) and not (peers and peers == trusted_majority(state))
+
+
+def is_expendable(state: ClusterState, member: str, cause: RemovalCause) -> bool:
+    """Return whether the member may be removed for this cause while the data is in doubt.
+
+    If the members are known to differ, one on a lost node may be the only one with the right data.
+    """
+    may_be_needed = Emergency.DATA_DIFFERS in emergencies(state) and member not in outvoted(state)
+    return cause is RemovalCause.DATA_LOST or (cause is RemovalCause.NODE_LOST and not may_be_needed)
+
+
+def _saved_as(state: ClusterState, wanted: DataState) -> frozenset[str]:
+    return frozenset(name for name, found in state.saved_states.items() if found is wanted)
+
+
+def replaceable(state: ClusterState) -> tuple[str, ...]:
+    """Return the outvoted voters that the last comparison has set apart from all others, unless those differ, too."""
+    wrong, voters = outvoted(state), {*state.record.voters}
+    groups = [voters & {*group} for group in state.record.maintenance.hashes.groups]
+    if is_disputed(state) or all(group <= wrong for group in groups):
+        return ()
+    return tuple(sorted(name for group in groups if group <= wrong for name in group))
+
+
+def allows_repair(state: ClusterState) -> bool:
+    """Return whether the spec lets the operator replace a damaged member."""
+    return state.spec.maintenance is not None and state.spec.maintenance.replace_corrupt
+
+
+def why_not_repaired(state: ClusterState) -> str | None:
+    """Return why the operator doesn't replace a damaged member, and what changes that; None if it does."""
+    repaired_at = state.record.maintenance.hashes.repaired_at
+    if state.spec.maintenance is None:
+        return "Set spec.maintenance to {} to let the operator replace it"
+    if not allows_repair(state):
+        return "maintenance.replaceCorrupt is false: set it to true"
+    if repaired_at is not None and is_recent(state, repaired_at, ONE_REPAIR_IN):
         return (
-            "no quorum with equal hashes has agreed with the others before, and a majority may have copied a damaged "
-            "leader: decide yourself which data is right"
+            f"The operator has already replaced a damaged member at {timestamp(repaired_at)}: look for a common cause"
         )
-    if settings is None or not settings.replace_corrupt:
-        return "maintenance.replaceCorrupt is false: set it to true, or replace the minority yourself"
-    if hashes.repaired_at is not None and _is_recent(state, hashes.repaired_at, ONE_REPAIR_IN):
-        return (
-            f"the operator has already replaced a damaged member at {timestamp(hashes.repaired_at)}: look for a common "
-            "cause, then replace the minority yourself"
-        )
-    return tuple(sorted(name for group in others for name in group if name in membership.voters))
+    return None
 
 
 def hash_blockers(state: ClusterState, membership: Membership) -> Iterator[Blocker]:
     """Report members with different data, and the alarm CORRUPT."""
-    hashes = state.record.maintenance.hashes
-    if not (has_alarm(state) or hashes.groups):
+    if not (has_alarm(state) or Emergency.DATA_DIFFERS in emergencies(state)):
         return
-    groups = " and ".join(f"[{', '.join(group)}]" for group in hashes.groups)
-    what = f"{groups} have different data" if groups else "members have different data"
-    message = f"{what}{' (alarm CORRUPT)' * has_alarm(state)}: {_way_out(state, membership)}"
+    groups = " and ".join(f"[{', '.join(group)}]" for group in state.record.maintenance.hashes.groups)
+    what = f"{groups} have different data" if groups else "members may have different data"
+    message = f"{what}{' (alarm CORRUPT)' * has_alarm(state)}. {_advice(state, membership)}"
     yield Blocker("return consistent data", BlockReason.CORRUPT, message)
 
 
-def _way_out(state: ClusterState, membership: Membership) -> str:
-    hashes = state.record.maintenance.hashes
-    if state.spec.maintenance is None:
+def _advice(state: ClusterState, membership: Membership) -> str:
+    hashes, identity = state.record.maintenance.hashes, state.identity
+    restore = f"kubectl -n {identity.namespace} etcd restore {identity.name} --from-volumes --claim MEMBER"
+    restore += " --accept-corrupt" * has_alarm(state)
+    if hashes.damaged:
+        return f"The operator is replacing {', '.join(hashes.damaged)}"
+    if is_disputed(state):
         return (
-            "set spec.maintenance to {} to let the operator compare their hashes, or compare them, replace the one "
-            "that differs from the majority, and disarm the alarm yourself"
+            "No trusted majority has equal hashes, and a majority may have copied a damaged leader. Decide yourself "
+            f"which data is right, and restore the cluster from that member: {restore}"
         )
-    if hashes.groups:
-        found = hashes.damaged or minority(state, membership)
-        return found if isinstance(found, str) else f"the operator is replacing {', '.join(found)}"
+    if wrong := replaceable(state):
+        return _advice_for_minority(state, membership, wrong, restore)
+    return _advice_without_result(state, membership)
+
+
+def _advice_without_result(state: ClusterState, membership: Membership) -> str:
+    hashes = state.record.maintenance.hashes
     if hashes.failure:
-        return f"their hashes can't be compared: {hashes.failure}"
-    if hashes.during_alarm:
-        return f"the hashes of {', '.join(hashes.compared)} are equal: if their data is right, run etcdctl alarm disarm"
-    return "the operator is comparing their hashes"
+        return f"Their hashes can't be compared: {hashes.failure}"
+    if absent := sorted(membership.voters.keys() - membership.serving):
+        return f"The operator waits for {', '.join(absent)} to serve, so that it can compare all hashes"
+    if has_alarm(state) and not hashes.groups and (hashes.during_alarm or membership.size == 1):
+        found = "The hashes of all members are equal" if membership.size > 1 else "There is no member to compare with"
+        return f"{found}. If the data is right, run etcdctl alarm disarm. Otherwise restore a backup"
+    return "The operator is comparing their hashes"
+
+
+def _advice_for_minority(state: ClusterState, membership: Membership, wrong: tuple[str, ...], restore: str) -> str:
+    """Deleting a claim is only advised if the other members are a quorum without it."""
+    names, why = ", ".join(wrong), why_not_repaired(state)
+    if why is None:
+        return f"The operator will replace {names}"
+    by_hand = f"To replace it yourself, delete the claim of {wrong[0]} and then its Pod"
+    if len(membership.remaining - {*wrong}) < quorum(membership.size):
+        by_hand = f"The other members are no quorum. To continue with the data of one of them, run: {restore}"
+    return f"The data of {names} is damaged, so it gets no clients. {why}. {by_hand}"

@@ -6,13 +6,17 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, HELD, is_replaced
+from etcd_operator.plan.holds import Emergency, emergencies
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from etcd_operator.api.cluster import VolumeSource
     from etcd_operator.api.restore import RestoreSpec
     from etcd_operator.observation import Claim, Observation
     from etcd_operator.plan.state import ClusterState
+    from etcd_operator.record import MembershipRecord
 
 
 def may_start(state: ClusterState, spec: RestoreSpec) -> bool:
@@ -30,7 +34,15 @@ def may_start(state: ClusterState, spec: RestoreSpec) -> bool:
 
 def is_needless(state: ClusterState, spec: RestoreSpec) -> bool:
     """Return whether the EtcdRestore would stop a quorum that serves, only to come back with the same data."""
-    return spec.uses_own_volumes and state.membership is not None and not state.record.rolled_back
+    return state.membership is not None and restores_same_data(spec, state.record, emergencies(state))
+
+
+def restores_same_data(spec: RestoreSpec, record: MembershipRecord, current: Iterable[Emergency]) -> bool:
+    """Return whether the source is the members' own data, and no emergency says that some of it may be wrong."""
+    source = spec.source.volumes
+    if source is None or not spec.uses_own_volumes or source.claim_name not in {None, *record.all_members}:
+        return False
+    return {Emergency.ROLLBACK, Emergency.DATA_DIFFERS, Emergency.DATA_IN_DOUBT}.isdisjoint(current)
 
 
 def earlier_claims(observed: Observation) -> dict[str, Claim]:
@@ -52,12 +64,9 @@ def source_claims(state: ClusterState, source: VolumeSource) -> dict[str, Claim]
     members = record.all_members if record.cluster_id == source.cluster_id else ()
     if source.claim_name is not None:
         return {name: claim for name, claim in claims.items() if name == source.claim_name}
-    # After an accepted rollback, these have another history, whose term may be higher.
-    given_up = {name for name, claim in claims.items() if name in record.superseded or HELD in claim.meta.annotations}
     return {
         name: claim
         for name, claim in claims.items()
-        if name not in given_up
         if claim.bound and (name in members or claim.meta.labels.get(CLUSTER_ID) == hex_id(source.cluster_id))
     }
 

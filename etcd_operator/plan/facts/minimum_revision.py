@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.times import timestamp
-from etcd_operator.resources.secret import MINIMUM_REVISION, MINIMUM_REVISION_AT
+from etcd_operator.resources.secret import MINIMUM_REVISION, MINIMUM_REVISION_AFTER, MINIMUM_REVISION_AT
 
 if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState
@@ -17,8 +17,9 @@ RAISED_EVERY = timedelta(hours=1)
 def minimum_revision(state: ClusterState, member: str) -> int:
     """Return the revision that the member's database must have; 0 if there is none, or a user has given it up."""
     revision, at = _saved(state, member)
-    accepted = None if state.record.rollback is None else state.record.rollback.accepted_at
-    return 0 if at is None or (accepted is not None and at <= accepted) else revision
+    secret, accepted = state.observed.secrets.get(member), state.record.accepted_rollback
+    after = b"" if secret is None else secret.data.get(MINIMUM_REVISION_AFTER, b"")
+    return 0 if at is None or (accepted and after != accepted.encode()) else revision
 
 
 def minimum_revision_texts(state: ClusterState, member: str) -> dict[str, str]:
@@ -27,7 +28,10 @@ def minimum_revision_texts(state: ClusterState, member: str) -> dict[str, str]:
     wanted = minimum_revision(state, member)
     if state.spec.maintenance is not None and (not wanted or at is None or abs(now - at) >= RAISED_EVERY):
         wanted = max(wanted, state.observed.findings.on_disk.get(member, 0))
-    return {} if wanted == saved else {MINIMUM_REVISION: str(wanted), MINIMUM_REVISION_AT: timestamp(now)}
+    if wanted == saved == minimum_revision(state, member):
+        return {}
+    after = {MINIMUM_REVISION_AFTER: accepted} if (accepted := state.record.accepted_rollback) else {}
+    return {MINIMUM_REVISION: str(wanted), MINIMUM_REVISION_AT: timestamp(now), **after}
 
 
 def outdated(state: ClusterState) -> dict[str, int]:

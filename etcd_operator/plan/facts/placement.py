@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import may_remove_dead, may_remove_healthy
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.hashes import outvoted
 from etcd_operator.plan.facts.loss import claim_terminating, loss
 from etcd_operator.plan.facts.volumes import volume_replacement_reason
 from etcd_operator.resources.pod import image
@@ -67,7 +68,7 @@ def leadership_target(state: ClusterState, membership: Membership) -> str | None
         if name in membership.statuses
         and not membership.statuses[name].is_learner
         and name != membership.leader
-        and name not in state.record.maintenance.hashes.damaged
+        and name not in outvoted(state)
         and membership.caught_up(name)
         and (leaving is None or name != leaving.member)
     ]

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import may_stop, quorum
 from etcd_operator.observation import Cause
-from etcd_operator.plan.facts.hashes import is_in_doubt
 from etcd_operator.plan.facts.images import wrong_images
 from etcd_operator.plan.facts.loss import claim_terminating, loss, node_outage
+from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.resources.tuning import tuning
 
 if TYPE_CHECKING:
@@ -89,7 +89,7 @@ def next_restart(state: ClusterState, membership: Membership) -> NextRestart | N
     """Return the next restart; None if all members are as specified, or if members are joining or leaving."""
     if membership.unmanaged or membership.learners or state.record.removing is not None:
         return None
-    if is_in_doubt(state):
+    if hold(state, Operation.RESTART):
         return None
     changed = {
         name: names

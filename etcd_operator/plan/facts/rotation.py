@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator import pki
+from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.resources import secret as keys
 from etcd_operator.resources.authorities import ca_names, generation_of
 from etcd_operator.resources.names import CLIENT_PORT, PEER_PORT
@@ -30,18 +31,15 @@ def secrets_are_current(state: ClusterState) -> bool:
     )
 
 
-def is_restoring(state: ClusterState) -> bool:
-    """Return whether a restore is under way. In place, the members of the other cluster are out of sight."""
-    return not state.record.accepts_clients or state.takeover.keeps_cas
-
-
 def members_are_settled(state: ClusterState) -> bool:
     """Return whether all members serve with the current Secrets, and none joins, leaves or has to restart for the CAs.
 
     A member that is down would come back with the certificates of an earlier stage.
     """
     record, membership, observed = state.record, state.membership, state.observed
-    if membership is None or membership.unmanaged or record.joining or record.removing or is_restoring(state):
+    if membership is None or membership.unmanaged or record.joining or record.removing:
+        return False
+    if hold(state, Operation.ROTATE):  # the members of a restore's other cluster are out of sight
         return False
     return secrets_are_current(state) and all(
         member in membership.serving

@@ -12,6 +12,7 @@ from etcd_operator.api.times import duration
 from etcd_operator.etcd.client import NO_SPACE
 from etcd_operator.etcd.versions import defragmentation_defect, running_version
 from etcd_operator.plan.facts.window import is_open, now
+from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Blocker
 from etcd_operator.record.maintenance import RoundCause
 from etcd_operator.resources import admitted
@@ -158,6 +159,8 @@ def no_space_repair(state: ClusterState, membership: Membership) -> Repair | str
     settings, found = state.spec.maintenance, databases(state, membership)
     if settings is None or NO_SPACE not in state.observed.etcd.alarms or not state.record.accepts_clients:
         return None
+    if emergency := hold(state, Operation.CONVERT_DATA, Operation.RESTART):
+        return f"the repair waits, because {emergency.value}"
     # One full member raises the alarm again.
     if absent := sorted(membership.voters.keys() - found.keys()):
         turn = state.record.maintenance.turn

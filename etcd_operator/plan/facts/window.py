@@ -10,7 +10,7 @@ from etcd_operator.plan.schedule import ScheduleError, latest_slot
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from datetime import datetime
+    from datetime import datetime, timedelta
 
     from etcd_operator.plan.state import ClusterState
 
@@ -18,6 +18,11 @@ if TYPE_CHECKING:
 def now(state: ClusterState) -> datetime:
     """Return the time of the observation as the status stores it."""
     return state.observed.at.replace(microsecond=0)
+
+
+def is_recent(state: ClusterState, time: datetime | None, within: timedelta) -> bool:
+    """Return whether `time` is less than `within` away. A clock that was set back delays nothing beyond that."""
+    return time is not None and abs(now(state) - time) < within
 
 
 def is_open(state: ClusterState) -> bool:

@@ -18,8 +18,9 @@ from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.api.restore import InPlacePhase as Phase
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.check import checked
+from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.credentials import unusable_cas
+from etcd_operator.plan.facts.hashes import is_disputed
 from etcd_operator.plan.facts.in_place import is_needless, last_revision, may_start
 from etcd_operator.plan.in_place.fence import abandoned, fence, fence_blocker, stop_unused
 from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, prepare
@@ -30,6 +31,7 @@ from etcd_operator.plan.rules.objects import set_claim_owner
 from etcd_operator.plan.rules.retired import label_old_claims
 from etcd_operator.record import InPlace, MembershipRecord, PendingCleanup, Replaced
 from etcd_operator.record.maintenance import Maintenance
+from etcd_operator.resources.data_state import DataState
 from etcd_operator.resources.kinds import Kind
 
 if TYPE_CHECKING:
@@ -81,6 +83,20 @@ def _begin(state: ClusterState, restores: tuple[RestoreRequest, ...]) -> Plan | 
     words = f"EtcdRestore {request.meta.name} will replace cluster {hex_id(request.spec.cluster_id)}"
     run = InPlace(request.meta.name, request.meta.uid, Phase.PREPARING, MembershipRecord(), last_revision(state))
     return save(Action.PREPARE_RESTORE, words, replace(state.record, in_place=replace(run, message=words)))
+
+
+def _dispute(state: ClusterState, request: RestoreRequest) -> Blocker | None:
+    """Return that a user has to choose the volume, before any member stops for a restore that couldn't go on."""
+    source = request.spec.source
+    if (
+        source.volumes is None
+        or not request.spec.uses_own_volumes
+        or source.volumes.claim_name
+        or not is_disputed(state)
+    ):
+        return None
+    words = f"{DataState.DISPUTED.meaning}: choose a member, and {source.advice('volumes.claimName')}"
+    return Blocker("", BlockReason.NO_USABLE_VOLUME, words)
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,7 +167,7 @@ class _Moment:
             words = "paused: set paused to false to stop the members and replace their data"
             waits = replace(plan or Plan(Action.PREPARE_RESTORE, "", self.new), message=words, awaits=Awaited.USER)
             return self._beside_old(waits, PAUSED)
-        if blocker := fence_blocker(self.state, request):
+        if blocker := _dispute(self.state, request) or fence_blocker(self.state, request):
             return self.held(blocker.reason, blocker.message)
         words = f"stopping all members for EtcdRestore {self.run.name}"
         return self._saving(save(Action.STOP_CLUSTER, words, self.new), "stopping members", phase=Phase.STOPPING)
@@ -225,7 +241,7 @@ class _Moment:
         restoring = self._saving(plan, progress, old=own.record)
         if own.action is Action.STABLE:
             return restoring
-        return checked(self.state.with_record(restoring.record), [replace(own, record=restoring.record), restoring])
+        return combined(self.state.with_record(restoring.record), [replace(own, record=restoring.record), restoring])
 
     def _saving(
         self, plan: Plan, progress: str, *, phase: Phase | None = None, old: MembershipRecord | None = None

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, TypeGuard
 
 from etcd_operator.api.conditions import Action, BlockReason
-from etcd_operator.plan.check import checked
+from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.restore import restore_blockers
 from etcd_operator.plan.in_place.volumes import select_volume
 from etcd_operator.plan.model import Blocker, Create, Delete, Plan
@@ -38,7 +38,7 @@ def prepare(old: ClusterState, new: ClusterState, request: RestoreRequest) -> Pl
     decision = restart_restore(new) or select_backup(new) or set_version(new) or record_restored(new)
     if decision is None:
         plans = (restore_first_member(new), _first_claim(new), _inspections_ended(old, new))
-        decision = checked(new, [plan for plan in plans if plan is not None] or [_prepared(new)])
+        decision = combined(new, [plan for plan in plans if plan is not None] or [_prepared(new)])
     blocked = () if decision.record != new.record else (*_claim_blockers(new), *restore_blockers(new))
     return replace(decision, blocked=tuple(_with_remedy(old, request, each) for each in blocked))
 

@@ -9,13 +9,16 @@ from etcd_operator.agent_api.errors import ErrorReason
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
+from etcd_operator.plan.facts.data_state import verdicts
 from etcd_operator.plan.facts.in_place import is_away, is_off, source_claims
+from etcd_operator.plan.facts.minimum_revision import minimum_revision
 from etcd_operator.plan.facts.restore import is_built_from
 from etcd_operator.plan.in_place.fence import stopped_nodes_command
 from etcd_operator.plan.model import Blocker, Plan, save
 from etcd_operator.plan.restore_pods import next_step
 from etcd_operator.plan.rules.restore import first_record, new_revision
 from etcd_operator.record import Restore, SourceVolume
+from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState, Verdict
 from etcd_operator.resources.ownership import CLUSTER_ID
 from etcd_operator.resources.volume_pod import inspect_pod
 
@@ -25,7 +28,6 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Claim, RestorePod, RestoreRequest
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
-    from etcd_operator.record import Rollback
 
 _ACTION = "find the best volume"
 
@@ -35,35 +37,43 @@ _NO_LOG = frozenset({ErrorReason.NOT_FOUND, ErrorReason.DAMAGED})
 
 @dataclass(slots=True)
 class _Survey:
-    """The claims with a log, those without one and why, and those about which nothing is known yet."""
+    """The claims with a log, those that can't be used and why, and those about which nothing is known yet.
 
+    `verdicts` are what is known against each of them.
+    """
+
+    verdicts: dict[str, Verdict] = field(default_factory=dict)
     logs: dict[str, VolumeLog] = field(default_factory=dict)
     useless: dict[str, str] = field(default_factory=dict)
     awaited: list[str] = field(default_factory=list)
     steps: list[Step] = field(default_factory=list)
     blocked: list[Blocker] = field(default_factory=list)
 
+    def has(self, *states: DataState) -> bool:
+        """Return whether a claim is in one of these states."""
+        return any(verdict.state in states for verdict in self.verdicts.values())
+
 
 def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest, source: VolumeSource) -> Plan:
     """Inspect the volumes, and record the best one with the first member of `new`. No member may run on them.
 
-    The best log is that with the highest term and index, by which Raft elects a leader. After a rollback, the
-    members with the old data have elected one in a higher term, so the other volumes come first.
+    The best log is that with the highest term and index, by which Raft elects a leader. Among a majority of the voters,
+    it has every acknowledged write. That holds only for volumes against which nothing is known.
     """
     survey = _survey(old, request, source)
     voters = old.record.voters if old.record.cluster_id == source.cluster_id else ()
-    rollback = old.record.rolled_back if voters else None
-    majority = bool(voters) and rollback is None and len(survey.logs.keys() & voters) >= quorum(len(voters))
+    good = (survey.logs.keys() & voters) - survey.verdicts.keys()
+    majority = bool(voters) and len(good) >= quorum(len(voters))
     if survey.awaited and not majority:
         words = f"inspecting the volumes of {', '.join(survey.awaited)}"
         return Plan(Action.INSPECT_VOLUMES, words, new.record, tuple(survey.steps), tuple(survey.blocked), 1.0)
     without = "".join(f"; {name}: {why}" for name, why in survey.useless.items())
     if not survey.logs:
-        words = f"no volume has a log of cluster {hex_id(source.cluster_id)}{without or _no_claim(source)}"
-        return Plan(
-            Action.INSPECT_VOLUMES, words, new.record, blocked=(Blocker(_ACTION, BlockReason.NO_USABLE_VOLUME, words),)
-        )
-    name, log = max(survey.logs.items(), key=lambda each: _rank(each[0], each[1], rollback))
+        words = f"no volume has a usable log of cluster {hex_id(source.cluster_id)}{without or _no_claim(source)}"
+        return _blocked(new, request, survey, words)
+    name, log = max(survey.logs.items(), key=lambda each: _rank(survey, each[0], voters))
+    if source.claim_name is None and (why := _why_user_chooses(survey, name, voters)):
+        return _blocked(new, request, survey, f"{name} has the best log, but {why}{without}")
     restore = Restore(
         store_name="",
         requested_path=request.spec.source.path or "",
@@ -72,16 +82,44 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
         size=log.database_bytes,
         revision=log.revision,
         new_revision=new_revision(new, log.revision),
-        volume=SourceVolume(name, log.term, log.index, log.data_bytes, majority),
+        volume=SourceVolume(name, log.term, log.index, log.data_bytes, majority and name not in survey.verdicts),
         source_cluster_id=hex_id(source.cluster_id),
     )
     words = f"{name} has the best log of {len(survey.logs)}, up to term {log.term} and index {log.index}{without}"
     return save(Action.INSPECT_VOLUMES, words, first_record(new, restore))
 
 
-def _rank(name: str, log: VolumeLog, rollback: Rollback | None) -> tuple[int, int, int, str]:
-    is_newer = rollback is not None and name not in rollback.behind and log.revision > rollback.found
-    return log.revision * is_newer, log.term, log.index, name
+def _blocked(new: ClusterState, request: RestoreRequest, survey: _Survey, words: str) -> Plan:
+    if request.spec.source.volumes and not request.spec.source.volumes.claim_name and survey.has(*ONLY_IF_NAMED):
+        words += f". To use a volume all the same, {request.spec.source.advice('volumes.claimName')}"
+    blocker = Blocker(_ACTION, BlockReason.NO_USABLE_VOLUME, words)
+    return Plan(Action.INSPECT_VOLUMES, words, new.record, blocked=(blocker,))
+
+
+def _rank(survey: _Survey, name: str, voters: tuple[str, ...]) -> tuple[bool, int, int, int, str]:
+    """Return the sort key of a log. Members with old data may have elected a leader in a higher term.
+
+    So a volume comes first if it is a voter's good copy, or has more than the old data. After a rollback, such a
+    volume may have been dragged into the higher term, so its revision counts before its term.
+    """
+    log, verdict = survey.logs[name], survey.verdicts.get(name)
+    old = max((each.revision for each in survey.verdicts.values()), default=0)
+    if verdict is None:
+        is_preferred = name in voters or log.revision >= old
+    else:
+        is_preferred = verdict.state is not DataState.OUTDATED and log.revision > old
+    has_good_voter = any(each in survey.logs and each not in survey.verdicts for each in voters)
+    by_revision = is_preferred and survey.has(DataState.MAY_BE_NEWER) and not has_good_voter
+    return is_preferred, log.revision * by_revision, log.term, log.index, name
+
+
+def _why_user_chooses(survey: _Survey, best: str, voters: tuple[str, ...]) -> str:
+    """Return why the operator can't know that `best` is what a user wants; empty if it is."""
+    verdict = survey.verdicts.get(best)
+    if verdict is not None and verdict.state is DataState.DISPUTED:
+        return verdict.state.meaning
+    is_old = (verdict is not None and verdict.state is DataState.OUTDATED) or bool(voters and best not in voters)
+    return "it is older than the damaged data" if is_old and survey.has(DataState.DAMAGED) else ""
 
 
 def _no_claim(source: VolumeSource) -> str:
@@ -94,15 +132,23 @@ def _no_claim(source: VolumeSource) -> str:
 
 
 def _survey(state: ClusterState, request: RestoreRequest, source: VolumeSource) -> _Survey:
-    survey = _Survey()
-    for name, claim in sorted(source_claims(state, source).items()):
+    claims = source_claims(state, source)
+    survey = _Survey({name: verdict for name, verdict in verdicts(state).items() if name in claims})
+    for name, claim in sorted(claims.items()):
+        verdict = survey.verdicts.get(name)
+        if source.claim_name is None and verdict and verdict.state in {DataState.DAMAGED, DataState.SUPERSEDED}:
+            survey.useless[name] = verdict.state.meaning
+            continue
         body = inspect_pod(state.identity, state.spec, name, state.start_check, request=request.meta.uid)
         pod = state.observed.volume_pods.get(name)
         current = pod if pod is not None and is_built_from(pod, body) else None
         if why := _why_useless(state, request, source, claim, current):
             survey.useless[name] = why
         elif current is not None and current.succeeded and current.reports.log is not None:
-            survey.logs[name] = current.reports.log
+            log = survey.logs[name] = current.reports.log
+            # No start check may have run since the volume was put back.
+            if verdict is None and log.revision < minimum_revision(state, name):
+                survey.verdicts[name] = Verdict(DataState.OUTDATED, log.revision)
         else:
             survey.awaited.append(name)
             survey.steps += filter(None, [next_step(state, body, pod)])

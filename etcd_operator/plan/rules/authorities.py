@@ -16,12 +16,12 @@ from etcd_operator.observation.certificates import KeySet
 from etcd_operator.plan.facts.credentials import unusable_cas
 from etcd_operator.plan.facts.own_secrets import own_secrets
 from etcd_operator.plan.facts.rotation import (
-    is_restoring,
     lagging_members,
     members_are_settled,
     missing_proofs,
     outdated_client_secrets,
 )
+from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import ChangeCA, Create, Delete, Patch, Plan
 from etcd_operator.plan.state import REQUEUE_SOON, wait
 from etcd_operator.resources.authorities import awaits_confirmation
@@ -54,6 +54,11 @@ def change_cas(state: ClusterState) -> Plan | None:
     """Renew a CA, start a rotation, or take one to its next stage; None if there is nothing to do or to wait for."""
     steps = tuple(step for name, ca in state.cas.intact.items() if (step := _without_proof(state, name, ca)))
     return _plan(state, steps) if steps else _next_stage(state)
+
+
+def requested_rotations(state: ClusterState) -> list[str]:
+    """Return the Secrets of the CAs for which a user has requested a rotation that hasn't started."""
+    return [name for name, ca in state.cas.intact.items() if _start(state, name, ca)]
 
 
 def _plan(state: ClusterState, steps: tuple[ChangeCA | Patch, ...]) -> Plan:
@@ -89,7 +94,8 @@ def _without_proof(state: ClusterState, name: str, ca: Authority) -> ChangeCA | 
 
 def _may_start(state: ClusterState) -> bool:
     """Return whether no restore runs, and no CA is gone or damaged. An expired one can only be replaced this way."""
-    return not is_restoring(state) and unusable_cas(state).keys() <= state.cas.intact.keys()
+    is_allowed = state.record.accepts_clients and not hold(state, Operation.ROTATE)
+    return is_allowed and unusable_cas(state).keys() <= state.cas.intact.keys()
 
 
 def _is_free(state: ClusterState, ca: Authority, start: Start) -> bool:

@@ -14,10 +14,11 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.client import NO_SPACE
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts import space
-from etcd_operator.plan.facts.hashes import awaits_comparison, is_in_doubt
+from etcd_operator.plan.facts.comparisons import awaits_comparison
 from etcd_operator.plan.facts.loss import claim_terminating
 from etcd_operator.plan.facts.restarts import next_restart
 from etcd_operator.plan.facts.window import is_open, now
+from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Compact, DisarmAlarms, Plan, save
 from etcd_operator.plan.state import act, wait
 from etcd_operator.record.maintenance import Round, RoundCause, Turn
@@ -119,6 +120,8 @@ def _why_not_now(state: ClusterState, running: Round, turn: Turn) -> str | None:
 
 def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -> str | None:
     """Return what a restart for a defragmentation must wait for. A full database waits only for its safety."""
+    if emergency := hold(state, Operation.RESTART):
+        return emergency.value
     record, backups, pods = state.record, state.observed.backups, state.observed.pods
     ready = {name for name in membership.serving & membership.remaining & pods.keys() if membership.caught_up(name)}
     changes = record.removing or membership.learners or membership.unmanaged
@@ -127,7 +130,6 @@ def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -
         "a member isn't healthy": {*record.voters} - ready,
         "the members are changing": changes,
         "a claim is being deleted": any(claim_terminating(state, name) for name in record.voters),
-        "the members may have different data": is_in_doubt(state),
         "members are restarting with other settings": next_restart(state, membership),
         "the members' hashes are compared first": awaits_comparison(state, membership),
     }

@@ -15,17 +15,19 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import may_remove_dead
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.facts.credentials import bootstrap_disabled
-from etcd_operator.plan.facts.hashes import is_in_doubt
+from etcd_operator.plan.facts.data_state import may_have_data
+from etcd_operator.plan.facts.hashes import is_expendable
 from etcd_operator.plan.facts.loss import loss, node_is_back
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
 from etcd_operator.plan.facts.volumes import volume_replacement_reason, waits_for_outdated_claim
+from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Plan, save
 from etcd_operator.plan.state import is_stopping
 from etcd_operator.record import PendingCleanup, Removal, RemovalCause
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
     from etcd_operator.plan.state import ClusterState, Membership
     from etcd_operator.record import MembershipRecord
@@ -46,7 +48,7 @@ def sync_membership(state: ClusterState) -> Plan | None:
     dropped = tuple(name for name in record.joining if name not in membership.entries and _has_started(state, name))
     if not (votes or removed or dropped):
         return None
-    may_be_needed = is_in_doubt(state) or bool(record.removing and record.removing.retain_volume)
+    may_be_needed = bool(hold(state, Operation.DELETE_CLAIM)) or bool(record.removing and record.removing.retain_volume)
     keep = state.spec.storage.when_scaled is WhenScaled.RETAIN or may_be_needed
     ours = record.removing.member if record.removing is not None else None
     settled = replace(
@@ -87,33 +89,60 @@ def select_members(state: ClusterState) -> Plan | None:
     wanted = _with_joining(state, membership, replace(record, removing=_removal(state, membership)))
     if wanted == record:
         return None
+    if (
+        wanted.removing != record.removing
+        and wanted.removing is not None
+        and wanted.removing.cause is RemovalCause.SCALE_DOWN
+    ):
+        # An earlier comparison proves nothing, and an earlier failure excuses nothing.
+        hashes = replace(record.maintenance.hashes, compared=(), failure="")
+        wanted = replace(wanted, maintenance=replace(record.maintenance, hashes=hashes))
     return save(Action.SELECT_MEMBERS, _difference(record, wanted), wanted)
 
 
 def _removal(state: ClusterState, membership: Membership) -> Removal | None:
     """Return the member to remove now. A previous choice stays as long as its reason does."""
     record, spec = state.record, state.spec
-    if record.removing is not None and _still_holds(state, membership, record.removing):
-        return record.removing
-    if len(record.voters) > spec.replicas:
+    chosen = record.removing
+    if chosen is not None and _is_allowed(state, chosen) and _still_holds(state, membership, chosen):
+        return chosen
+    if len(record.voters) > spec.replicas and not hold(state, Operation.CHANGE_MEMBERS):
         leaving = removal_candidate(state, membership)
         if leaving is None or not can_remove(membership, leaving) or _is_new_replacement(state, membership, leaving):
             return None
         too_many = f"spec.replicas is {spec.replicas}, and there are {len(record.voters)} members"
         why = volume_replacement_reason(state, leaving) or too_many
-        return Removal(leaving, RemovalCause.SCALE_DOWN, why)
-    return _lost_member(state, membership) if may_remove_dead(membership.size, len(membership.in_quorum)) else None
+        return Removal(leaving, RemovalCause.SCALE_DOWN, why, retain_volume=_may_be_needed(state, leaving))
+    if not may_remove_dead(membership.size, len(membership.in_quorum)):
+        return None
+    return next((each for each in _lost_members(state, membership) if _is_allowed(state, each)), None)
 
 
-def _lost_member(state: ClusterState, membership: Membership) -> Removal | None:
+def _is_allowed(state: ClusterState, removal: Removal) -> bool:
+    has_failed = is_expendable(state, removal.member, removal.cause)
+    return not hold(state, Operation.REMOVE_FAILED if has_failed else Operation.CHANGE_MEMBERS)
+
+
+def _lost_members(state: ClusterState, membership: Membership) -> Iterator[Removal]:
     for name in state.record.voters:
         lost = loss(state, name)
         if lost is not None and lost.due(state.observed.at):
-            return Removal(name, lost.cause, lost.message, retain_volume=name in outdated(state))
-        why = _down_with_wrong_volume(state, membership, name)
-        if why is not None:
-            return Removal(name, RemovalCause.VOLUME_CHANGE, why)
-    return None
+            yield Removal(name, lost.cause, lost.message, retain_volume=_may_be_needed(state, name))
+        elif why := _down_with_wrong_volume(state, membership, name):
+            yield Removal(name, RemovalCause.VOLUME_CHANGE, why, retain_volume=_may_be_needed(state, name))
+
+
+def _may_be_needed(state: ClusterState, member: str) -> bool:
+    """Return whether the member's claim is kept, unless a comparison shows that the others have the same data.
+
+    The claim of a lost member can't be compared. It is kept if the member was one of the last two that were trusted.
+    """
+    lost, trusted = loss(state, member), {*state.record.maintenance.hashes.trusted} & {*state.record.voters}
+    if member in outdated(state) or member in state.saved_states:
+        return True
+    if lost is None or not lost.due(state.observed.at):
+        return state.record.accepts_clients and may_have_data(state, member)
+    return lost.cause is RemovalCause.NODE_LOST and member in trusted and len(trusted - {member}) <= 1
 
 
 def _is_new_replacement(state: ClusterState, membership: Membership, member: str) -> bool:
@@ -200,7 +229,7 @@ def _should_give_up(state: ClusterState, membership: Membership, record: Members
     problem = None if pod is None else pod.problem
     if waits_for_outdated_claim(state, joining) or _is_lost(state, joining):
         return True
-    if joining in membership.learners and is_in_doubt(state):  # it may have copied a damaged leader
+    if joining in membership.learners and hold(state, Operation.CHANGE_MEMBERS):  # it may have copied a damaged leader
         return True
     if problem is None:
         return False

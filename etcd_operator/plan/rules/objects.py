@@ -11,10 +11,12 @@ from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.auth import keeps_clients_out
 from etcd_operator.plan.facts.credentials import bootstrap_disabled, may_bootstrap
+from etcd_operator.plan.facts.hashes import is_suspect
 from etcd_operator.plan.facts.joining import promotable
 from etcd_operator.plan.facts.restarts import is_next
 from etcd_operator.plan.facts.rollback import behind
 from etcd_operator.plan.facts.volumes import is_too_small, volume_lost_before_use, volume_mismatch
+from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Create, Delete, Patch, Plan
 from etcd_operator.plan.state import act, wait
 from etcd_operator.resources.budget import budget_selector, disruption_budget
@@ -261,11 +263,11 @@ def _may_serve(state: ClusterState, member: str) -> bool:
     leaving = state.record.removing
     return (
         state.record.accepts_clients
-        and not state.record.rolled_back
+        and not hold(state, Operation.ADMIT_CLIENTS)
         and member not in (*state.record.held, *behind(state))
         and (leaving is None or leaving.member != member)
         and not is_next(state, member)
-        and not state.record.maintenance.hashes.suspects(member)
+        and not is_suspect(state, member)
         and _is_serving_voter(state, member)
         and not keeps_clients_out(state.observed)
         and bootstrap_disabled(state, member)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.plan.disruptions import disruptions
+from etcd_operator.plan.facts.data_state import verdicts
+from etcd_operator.plan.facts.rollback import with_rollback
 from etcd_operator.plan.model import (
     AddLearner,
     ChangeCA,
@@ -28,7 +31,8 @@ from etcd_operator.plan.model import (
 from etcd_operator.plan.planner import plan
 from etcd_operator.plan.rules.reconfiguration import reconfigure
 from etcd_operator.plan.state import ClusterState
-from tests.builders import START_CHECK
+from etcd_operator.resources.data_state import DataState, Verdict, verdict_annotations
+from tests.builders import START_CHECK, having
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -56,6 +60,20 @@ def decide(observed: Observation, *, entropy: bytes = ENTROPY) -> Plan:
 def cluster_state(observed: Observation, *, entropy: bytes = ENTROPY) -> ClusterState:
     """Return the ClusterState that the rules get for `observed`."""
     return ClusterState(observed, START_CHECK, entropy)
+
+
+def with_saved_states(observed: Observation) -> Observation:
+    """Return `observed` after the operator has saved on each claim what it knows about its data."""
+    for name, verdict in verdicts(with_rollback(cluster_state(observed))).items():
+        observed = with_state(observed, name, verdict.state, verdict.revision)
+    return observed
+
+
+def with_state(observed: Observation, name: str, state: str, revision: int = 0) -> Observation:
+    """Return `observed` where the claim `name` says that its data is in this state."""
+    claim, saved = observed.claims[name], verdict_annotations(Verdict(DataState(state), revision))
+    annotations = {**claim.meta.annotations, **{key: value for key, value in saved.items() if value}}
+    return having(observed, replace(claim, meta=replace(claim.meta, annotations=annotations)))
 
 
 def next_change(observed: Observation) -> Plan:

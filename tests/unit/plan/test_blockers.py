@@ -226,8 +226,8 @@ def test_an_etcd_alarm_is_reported_with_a_fix(alarm: str, reason: BlockReason) -
     observed = reporting(STABLE, A, errors=(f"memberID:1 alarm:{alarm} ",))
     (block,) = blocks(observed)
     assert block.reason is reason
-    assert "disarm the alarm" in block.message
-    assert decide(observed).action == "Blocked"
+    assert ("disarm the alarm" if alarm == "NOSPACE" else "comparing their hashes") in block.message
+    assert decide(observed).action == ("Blocked" if alarm == "NOSPACE" else "CompareHashes")
 
 
 def test_own_voters_that_the_status_does_not_list_are_reported_as_a_lost_status() -> None:

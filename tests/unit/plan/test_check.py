@@ -8,11 +8,11 @@ import pytest
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.controllers.cluster import ClusterReconciler
 from etcd_operator.plan import planner
-from etcd_operator.plan.check import ConflictingPlansError, checked
+from etcd_operator.plan.check import ConflictingPlansError, checked, combined
 from etcd_operator.plan.model import AddLearner, Delete, Downgrade, MoveLeader, Patch, Plan, Promote, Remove, save
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import serving_label, traffic_stop
-from tests.builders import MEMBERS, NOW, START_CHECK, Stage, a_meta, an_observation
+from tests.builders import MEMBERS, NOW, START_CHECK, Stage, a_meta, an_observation, with_spec
 from tests.unit.plan.decide import cluster_state, decide
 
 A, B, C = MEMBERS[:3]
@@ -41,27 +41,27 @@ def doing(*steps, action=Action.ROLLING_RESTART, **fields):
 def test_two_disruptions_are_rejected_whether_one_rule_planned_them_or_two(steps):
     for plans in ([doing(*steps)], [doing(step) for step in steps]):
         with pytest.raises(ConflictingPlansError, match=f"{steps[0].why}; {steps[1].why}"):
-            checked(STATE, plans)
+            checked(STATE, combined(STATE, plans))
 
 
 @pytest.mark.parametrize("step", DISRUPTIONS, ids=lambda step: step.why)
 def test_one_disruption_runs_together_with_other_steps(step):
-    plan = checked(STATE, [doing(*HARMLESS, action=Action.CLEAN_UP), doing(step, requeue_after=0.25)])
+    plan = checked(STATE, combined(STATE, [doing(*HARMLESS, action=Action.CLEAN_UP), doing(step, requeue_after=0.25)]))
     assert (plan.action, plan.steps, plan.requeue_after) == (Action.CLEAN_UP, (*HARMLESS, step), 0.25)
 
 
-def test_stopping_the_whole_cluster_is_one_disruption():
+def test_all_members_stop_at_once_only_if_none_is_meant_to_run():
     stop = doing(*(Delete(Kind.POD, a_meta(name), "stop") for name in (A, B, C)), action=Action.HIBERNATE)
-    assert checked(STATE, [stop]).steps == stop.steps
+    assert checked(cluster_state(with_spec(STATE.observed, replicas=0)), stop).steps == stop.steps
     with pytest.raises(ConflictingPlansError):
-        checked(STATE, [stop, doing(DISRUPTIONS[0])])
+        checked(STATE, stop)
 
 
 def test_one_change_of_the_record_is_kept_and_a_second_is_rejected():
     one, other = (save(Action.CLEAN_UP, name, replace(STATE.record, joining=(name,))) for name in ("one", "other"))
-    assert checked(STATE, [doing(), one]).record == one.record
+    assert combined(STATE, [doing(), one]).record == one.record
     with pytest.raises(ConflictingPlansError, match="two changes of the record: one; other"):
-        checked(STATE, [one, other])
+        combined(STATE, [one, other])
 
 
 @pytest.mark.parametrize("rules", ["ALONE", "TOGETHER"])

@@ -8,6 +8,7 @@ import pytest
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.observation.findings import Comparison
 from etcd_operator.plan.disruptions import disruptions
+from etcd_operator.plan.facts.hashes import outvoted, trusted_majority
 from etcd_operator.plan.model import CompareHashes, Remove
 from etcd_operator.record import PendingCleanup, Removal, RemovalCause
 from etcd_operator.record.maintenance import HashCheck
@@ -25,8 +26,22 @@ from tests.builders import (
     with_record,
     without,
 )
-from tests.unit.plan.decide import cluster_state, created_body, decide, steps_of
-from tests.unit.plan.maintained import AGREED, CALM, A, B, C, D, E, all_report, changed, found, recorded, settings
+from tests.unit.plan.decide import cluster_state, created_body, decide, steps_of, with_saved_states, with_state
+from tests.unit.plan.maintained import (
+    AGREED,
+    CALM,
+    A,
+    B,
+    C,
+    D,
+    E,
+    all_report,
+    changed,
+    found,
+    maintained,
+    recorded,
+    settings,
+)
 
 ALARM = all_report(CALM, errors=("memberID:0 alarm:CORRUPT",))
 DIFFER = replace(AGREED, tried_at=NOW, during_alarm=True, groups=((A, B), (C,)))
@@ -40,7 +55,7 @@ def hashes_of(observed):
 
 
 def without_traffic(observed, name):
-    return having(observed, a_pod(name, spec=observed.cluster.spec))
+    return with_saved_states(having(observed, a_pod(name, spec=observed.cluster.spec)))
 
 
 @pytest.mark.parametrize(
@@ -52,9 +67,19 @@ def without_traffic(observed, name):
         (settings(recorded(CALM, hashes=replace(AGREED, agreed_at=YESTERDAY)), window=NIGHT), False),
         (settings(recorded(CALM, hashes=replace(AGREED, trusted=(A, B))), window=NIGHT), True),
         (recorded(CALM, hashes=HashCheck(tried_at=NOW, failure="compacted")), False),
-        (recorded(changed(ALARM, maintenance=None), hashes=HashCheck()), False),
+        (recorded(changed(ALARM, maintenance=None), hashes=HashCheck()), True),
+        (recorded(changed(CALM, maintenance=None), hashes=HashCheck()), False),
     ],
-    ids=["calm", "alarm", "daily", "outside the window", "a new member", "just failed", "no maintenance"],
+    ids=[
+        "calm",
+        "alarm",
+        "daily",
+        "outside the window",
+        "a new member",
+        "just failed",
+        "alarm without it",
+        "no maintenance",
+    ],
 )
 def test_hashes_are_compared_when_due(observed, compares):
     assert [type(step) for step in decide(observed).steps] == [CompareHashes] * compares
@@ -82,27 +107,29 @@ def test_a_trusted_quorum_names_the_damaged_member():
     ("observed", "words"),
     [
         (recorded(ALARM, hashes=replace(DIFFER, trusted=(A, C))), "may have copied a damaged leader"),
-        (recorded(ALARM, hashes=replace(DIFFER, groups=((A,), (B,), (C,)))), "no quorum with equal hashes"),
+        (recorded(ALARM, hashes=replace(DIFFER, groups=((A,), (B,), (C,)))), "No trusted majority"),
         (recorded(ALARM, hashes=replace(DIFFER, repaired_at=YESTERDAY)), "look for a common cause"),
         (settings(recorded(ALARM, hashes=DIFFER), replaceCorrupt=False), "replaceCorrupt is false"),
-        (recorded(ALARM, hashes=replace(DIFFER, groups=())), "are equal: if their data is right"),
+        (recorded(ALARM, hashes=replace(DIFFER, groups=())), "are equal. If the data is right"),
     ],
     ids=["a copy of the leader", "no majority", "a second repair", "switched off", "all agree"],
 )
-def test_nothing_happens_with(observed, words):
-    decision = decide(observed)
+def test_no_member_is_removed_with(observed, words):
+    decision = decide(
+        without_traffic(observed, C) if outvoted(cluster_state(observed)) else with_saved_states(observed)
+    )
     assert (decision.steps, decision.record) == ((), observed.cluster.record)
     assert words in decision.blocked[0].message
 
 
 def test_no_member_joins_or_restarts_while_they_differ():
-    differ = recorded(CALM, hashes=replace(DIFFER, trusted=()))
+    differ = with_saved_states(recorded(CALM, hashes=replace(DIFFER, trusted=())))
     assert f"add {D}" not in steps_of(decide(with_joining(changed(differ, replicas=5), D, E)))
     assert decide(changed(differ, resources={"requests": {"cpu": "1", "memory": "1Gi"}})).steps == ()
 
 
 def test_the_damaged_member_loses_its_clients_and_is_removed():
-    damaged = recorded(ALARM, hashes=DAMAGED)
+    damaged = with_saved_states(recorded(ALARM, hashes=DAMAGED))
     assert steps_of(decide(damaged)) == {f"patch Pod {C}"}
     assert steps_of(decide(without_traffic(damaged, C))) == {f"remove {C}"}
 
@@ -161,3 +188,83 @@ def test_a_member_on_a_lost_node_is_removed_unless_it_may_have_the_only_right_da
     assert (
         any(isinstance(step, Remove) for plan in disruptions(cluster_state(observed)) for step in plan.steps) is removes
     )
+
+
+QUIET = replace(DIFFER, during_alarm=False)
+NOT_REPAIRED = {
+    "switched off": settings(recorded(CALM, hashes=QUIET), replaceCorrupt=False),
+    "no maintenance": changed(recorded(CALM, hashes=QUIET), maintenance=None),
+    "a second repair": recorded(CALM, hashes=replace(QUIET, repaired_at=YESTERDAY)),
+}
+
+
+@pytest.mark.parametrize("observed", NOT_REPAIRED.values(), ids=NOT_REPAIRED.keys())
+def test_without_a_repair_the_majority_serves_and_the_minority_does_not(observed):
+    assert steps_of(decide(observed)) == {f"patch Pod {C}", f"patch PersistentVolumeClaim {C}"}
+    restarted = recorded(observed, hashes=replace(observed.cluster.record.maintenance.hashes, unchecked=(A, B, C)))
+    for name in (A, B, C):
+        restarted = without_traffic(restarted, name)
+    assert steps_of(decide(restarted)) == {f"patch Pod {A}", f"patch Pod {B}"}
+
+
+def test_a_damaged_leader_hands_over_even_if_it_is_not_replaced():
+    observed = settings(recorded(CALM, hashes=replace(QUIET, groups=((B, C), (A,)))), replaceCorrupt=False)
+    assert steps_of(decide(without_traffic(observed, A))) == {f"move leader to {B}"}
+
+
+def test_in_a_dispute_a_member_that_failed_its_check_serves_only_with_a_quorum_of_its_own():
+    disputed = recorded(CALM, hashes=replace(QUIET, trusted=(), unchecked=(A, C)))
+    assert steps_of(decide(without_traffic(without_traffic(disputed, A), C))) == {f"patch Pod {A}"}
+
+
+def test_a_damaged_member_stays_without_clients_when_the_status_has_forgotten_it():
+    observed = without_traffic(with_state(CALM, C, "Damaged"), C)
+    assert [type(step) for step in decide(observed).steps] == [CompareHashes]
+
+
+@pytest.mark.parametrize(
+    ("groups", "cleared"), [(((A, B, C),), True), (((B, C),), False), (((B, C), (A,)), False), (((A, B), (C,)), False)]
+)
+def test_a_damaged_member_is_cleared_only_if_all_voters_agree(groups, cleared):
+    observed = found(with_state(CALM, C, "Damaged"), comparison=Comparison(AGREED, groups))
+    assert (f"patch PersistentVolumeClaim {C}" in steps_of(decide(observed))) is cleared
+
+
+@pytest.mark.parametrize(
+    ("voters", "groups", "trusted", "right"),
+    [
+        (4, ((A, D), (B, C)), (A, B, C), (B, C)),
+        (4, ((A, D), (B, C)), (A, B, C, D), ()),
+        (5, ((A, D, E), (B, C)), (A, B, C), ()),
+        (2, ((A,), (B,)), (A,), ()),
+    ],
+    ids=["a copy has joined", "a tie", "no quorum", "one against one"],
+)
+def test_the_trusted_majority(voters, groups, trusted, right):
+    observed = recorded(maintained(voters), hashes=replace(QUIET, groups=groups, trusted=trusted))
+    assert trusted_majority(cluster_state(observed)) == right
+
+
+def test_a_repair_stops_when_the_spec_forbids_it_but_the_difference_is_not_forgotten():
+    hashes = hashes_of(changed(recorded(CALM, hashes=DAMAGED), maintenance=None))
+    assert (hashes.damaged, hashes.groups) == ((), DAMAGED.groups)
+
+
+def test_every_doubt_ends_when_a_single_voter_is_left():
+    alone = recorded(maintained(1), hashes=HashCheck(groups=((A,), (B,)), unchecked=(A,), failure="compacted"))
+    decision = decide(with_state(alone, A, "Disputed"))
+    assert decision.record.maintenance.hashes == HashCheck()
+    assert steps_of(decision) == {f"patch PersistentVolumeClaim {A}"}
+
+
+def test_deleting_a_claim_is_not_advised_if_that_costs_the_quorum():
+    observed = NOT_REPAIRED["switched off"]
+    assert "delete the claim" in decide(observed).blocked[0].message
+    assert "delete the claim" not in decide(not_responding(observed, B)).blocked[0].message
+
+
+def test_a_member_that_has_joined_is_compared_before_the_next_one_joins():
+    growing = with_joining(recorded(maintained(4), hashes=AGREED), E)
+    steps = steps_of(decide(changed(growing, replicas=5)))
+    assert "compare all" in steps
+    assert f"add {E}" not in steps

@@ -169,7 +169,9 @@ def test_a_cluster_of_the_requested_size_keeps_its_members() -> None:
 def test_a_scale_down_selects_one_member_at_a_time_and_not_the_leader() -> None:
     plan = select_members(cluster_state(with_spec(FIVE, replicas=1)))
     assert plan is not None
-    assert plan.record.removing == Removal(B, RemovalCause.SCALE_DOWN, "spec.replicas is 1, and there are 5 members")
+    assert plan.record.removing == Removal(
+        B, RemovalCause.SCALE_DOWN, "spec.replicas is 1, and there are 5 members", retain_volume=True
+    )
     assert plan.record.voters == MEMBERS[:5]
     assert plan.message == f"{B} will be removed: spec.replicas is 1, and there are 5 members"
 
@@ -184,7 +186,7 @@ def test_no_other_member_is_selected_while_one_is_being_removed() -> None:
 def test_no_healthy_member_is_selected_if_the_quorum_would_be_lost_without_it(down: tuple[str, str]) -> None:
     three = with_spec(not_responding(an_observation(Stage.STABLE), C), replicas=1)
     assert record_after_selection(three).removing == Removal(
-        C, RemovalCause.SCALE_DOWN, "spec.replicas is 1, and there are 3 members"
+        C, RemovalCause.SCALE_DOWN, "spec.replicas is 1, and there are 3 members", retain_volume=True
     )
     five = with_spec(not_responding(FIVE, *down, E), replicas=3)
     assert record_after_selection(five).removing is None
@@ -480,7 +482,7 @@ def test_an_unmanaged_member_is_not_taken_for_a_removed_one() -> None:
 def test_a_scale_down_removes_the_unhealthy_member_instead_of_the_selected_one() -> None:
     observed = with_spec(with_removal(not_responding(FIVE, C), B, RemovalCause.SCALE_DOWN), replicas=3)
     assert record_after_selection(observed).removing == Removal(
-        C, RemovalCause.SCALE_DOWN, "spec.replicas is 3, and there are 5 members"
+        C, RemovalCause.SCALE_DOWN, "spec.replicas is 3, and there are 5 members", retain_volume=True
     )
 
 

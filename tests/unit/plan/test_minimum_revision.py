@@ -7,7 +7,7 @@ import pytest
 
 from etcd_operator.api.times import timestamp
 from etcd_operator.observation import Cause, Problem
-from etcd_operator.plan.facts.minimum_revision import minimum_revision_texts
+from etcd_operator.plan.facts.minimum_revision import minimum_revision, minimum_revision_texts
 from etcd_operator.record import Rollback
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.secret import MINIMUM_REVISION, MINIMUM_REVISION_AT
@@ -74,3 +74,12 @@ def test_refusals_from_before_an_acceptance_are_no_new_rollback():
 
 def test_a_member_whose_refusal_no_longer_counts_is_not_replaced():
     assert decide(with_record(refused(not_responding(CALM, B), B), rollback=ACCEPTED)).record.removing is None
+
+
+@pytest.mark.parametrize(("after", "counts"), [(None, False), ("another", False), (timestamp(ACCEPTED.since), True)])
+@pytest.mark.parametrize("hours", [-3, 3])
+def test_a_revision_counts_only_if_it_was_saved_after_the_acceptance_whatever_the_clock_said(after, counts, hours):
+    saved = {"minimum-revision": "7", "minimum-revision-at": timestamp(NOW + timedelta(hours=hours))}
+    texts = {key: text and text.encode() for key, text in (saved | {"minimum-revision-after": after}).items()}
+    observed = with_record(having(CALM, with_data(CALM.secrets[A], texts)), rollback=ACCEPTED)
+    assert minimum_revision(cluster_state(observed), A) == 7 * counts

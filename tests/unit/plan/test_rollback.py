@@ -29,12 +29,23 @@ from tests.builders import (
     having,
     listing,
     not_responding,
+    reporting,
     with_record,
     with_spec,
+    with_status,
     without,
 )
 from tests.spec import backup_settings
-from tests.unit.plan.decide import ENTROPY, block_reasons, created_body, decide, deletions, steps_of
+from tests.unit.plan.decide import (
+    ENTROPY,
+    block_reasons,
+    cluster_state,
+    created_body,
+    decide,
+    deletions,
+    steps_of,
+    with_saved_states,
+)
 
 A, B, C, D = MEMBERS[:4]
 STABLE = an_observation(Stage.STABLE)
@@ -48,7 +59,7 @@ def behind(observed, *members):
         name: replace(view, behind_at=90 if name in members else None) for name, view in observed.etcd.views.items()
     }
     highest = KnownRevision(C, 100, SINCE, CLUSTER_ID)
-    return replace(observed, etcd=replace(observed.etcd, views=views, highest=highest))
+    return with_saved_states(replace(observed, etcd=replace(observed.etcd, views=views, highest=highest)))
 
 
 def annotated(observed, value):
@@ -65,7 +76,8 @@ def gated(name):
 
 def contained(rollback=ROLLBACK):
     """Return the cluster after the operator has reacted, and after the revision has caught up."""
-    return with_record(having(not_responding(STABLE, C), a_pod(A), a_pod(B), gated(C)), rollback=rollback)
+    pods = (a_pod(A), a_pod(B), gated(C))
+    return with_saved_states(with_record(having(not_responding(STABLE, C), *pods), rollback=rollback))
 
 
 def status_of(observed):
@@ -126,10 +138,11 @@ def test_a_rollback_is_withdrawn_if_a_quorum_has_what_one_member_still_lacks(sti
     assert bool(decide(behind(suspected, *still_behind)).record.rolled_back) is stays
 
 
-def test_the_claim_of_a_replaced_member_is_marked_before_the_record_forgets_it():
-    removed = listing(without(contained(ACCEPTED), Kind.POD, C), a_member(A), a_member(B))
-    decision = decide(with_record(removed, voters=(A, B), pending_cleanup=(PendingCleanup(C, retain_volume=True),)))
-    assert [step.patch for step in decision.steps] == [{"metadata": {"annotations": {HELD: TRUE}}}]
+def test_the_claim_of_a_superseded_member_is_marked_before_the_member_is_replaced():
+    decision = decide(annotated(contained(), timestamp(SINCE)))
+    assert (decision.record.rollback, decision.record.removing) == (ACCEPTED, None)
+    (step,) = (step for step in decision.steps if step.name == C)
+    assert step.patch["metadata"]["annotations"][HELD] == TRUE
 
 
 def test_a_paused_cluster_reports_the_rollback_and_changes_nothing():
@@ -163,7 +176,7 @@ def test_there_is_no_restore_from_volumes_if_all_are_old():
         listing(contained(), a_member(A), a_member(B)),
         with_spec(contained(), replicas=1),
         with_spec(contained(), backup=backup_settings()),
-        with_record(having(contained(), a_claim(D)), pending_cleanup=(PendingCleanup(D, retain_volume=False),)),
+        with_record(having(contained(), a_claim(D)), pending_cleanup=(PendingCleanup(D, retain_volume=True),)),
     ],
     ids=["an old member list", "fewer replicas", "a backup that is due", "the claim of a removed member"],
 )
@@ -199,9 +212,9 @@ def test_another_value_accepts_nothing(value):
 
 
 def test_after_the_acceptance_clients_connect_and_the_held_member_is_replaced():
-    decision = decide(annotated(contained(), timestamp(SINCE)))
-    assert (decision.record.rollback, decision.record.removing.member) == (ACCEPTED, C)
-    then = replace(contained(), cluster=replace(STABLE.cluster, record=decision.record))
+    decision = decide(contained(ACCEPTED))
+    assert decision.record.removing.member == C
+    then = replace(contained(ACCEPTED), cluster=replace(STABLE.cluster, record=decision.record))
     assert {f"patch Pod {A}", f"patch Pod {B}"} <= steps_of(decide(then))
 
 
@@ -219,3 +232,31 @@ def test_the_next_rollback_is_not_accepted_by_the_same_annotation():
 @pytest.mark.parametrize("rollback", [ROLLBACK, ACCEPTED])
 def test_the_rollback_survives_in_the_status(rollback):
     assert read_record(record_status(contained(rollback).cluster.record)).rollback == rollback
+
+
+def test_the_claim_of_a_member_that_left_before_a_rollback_is_kept():
+    observed = with_record(having(contained(), a_claim(D)), pending_cleanup=(PendingCleanup(D, retain_volume=False),))
+    assert decide(observed).record.pending_cleanup == (PendingCleanup(D, retain_volume=True),)
+
+
+def test_a_member_with_a_quorum_of_its_own_neither_leads_nor_counts_as_healthy():
+    observed = reporting(behind(STABLE, A), A, raft_term=9)
+    for name in (B, C):
+        observed = reporting(observed, name, leader_id=a_member(B).id)
+    membership = cluster_state(observed).membership
+    assert (membership.leader, membership.in_quorum) == (B, {B, C})
+    assert not observed.etcd.leads(A)
+
+
+def test_a_removed_member_that_the_rollback_brought_back_is_not_to_be_started():
+    observed = having(listing(contained(ACCEPTED), a_member(A), a_member(B), a_member(C), a_member(D)), a_claim(D))
+    blocker = decide(observed).blocked[0]
+    assert blocker.reason is BlockReason.UNMANAGED_MEMBER
+    assert f"etcdctl member remove {a_member(D).id:x}" in blocker.message
+
+
+def test_the_write_that_accepts_a_rollback_drops_the_last_known_revision():
+    saved = {"lastKnownRevision": {"revision": 100, "member": C, "at": timestamp(NOW + timedelta(hours=3))}}
+    silent = with_status(not_responding(contained()), saved)
+    assert "lastKnownRevision" in status_of(silent)
+    assert "lastKnownRevision" not in status_of(annotated(silent, timestamp(SINCE)))

@@ -6,9 +6,11 @@ from datetime import timedelta
 import pytest
 
 from etcd_operator.agent_api.reports import RestoreReports
+from etcd_operator.api.times import timestamp
 from etcd_operator.observation import Cause, Problem, Unknown, UnownedObject
 from etcd_operator.plan.model import CreateCA
 from etcd_operator.record import Rollback
+from etcd_operator.record.maintenance import HashCheck, Maintenance
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CLUSTER_ID as ID_LABEL
 from etcd_operator.resources.ownership import CLUSTER_UID, HELD
@@ -21,10 +23,11 @@ from tests.builders import (
     a_kept_ca,
     an_observation,
     having,
+    with_data,
     with_record,
     without,
 )
-from tests.unit.plan.decide import block_reasons, created_body, decide, steps_of
+from tests.unit.plan.decide import block_reasons, created_body, decide, steps_of, with_saved_states, with_state
 from tests.unit.plan.in_place import (
     BACKUP,
     FIRST,
@@ -120,7 +123,7 @@ def test_the_history_that_a_user_has_given_up_is_no_source():
     accepted = with_record(FENCED, rollback=Rollback(900, C, 500, NOW, (A, B), held=(C,), accepted_at=NOW))
     claim = FENCED.claims[C]
     marked = having(FENCED, replace(claim, meta=replace(claim.meta, annotations={HELD: "true"})))
-    for observed in (accepted, marked):
+    for observed in (with_saved_states(accepted), marked):
         assert steps_of(decide(inspected(observed))) == {f"create Pod {A}", f"create Pod {B}"}
 
 
@@ -232,3 +235,55 @@ def test_the_client_ca_of_the_deleted_cluster_is_used_again(uid, reused):
     steps = decide(starting(observed, new, source=VOLUMES)).steps
     cas = {step.name: step.copy_of for step in steps if isinstance(step, CreateCA)}
     assert cas == {IDENTITY.peer_ca_secret: None, IDENTITY.client_ca_secret: "kept" if reused else None}
+
+
+def with_states(observed, **states):
+    for name, state in zip((A, B, C), (states.get("a"), states.get("b"), states.get("c")), strict=True):
+        observed = with_state(observed, name, state, 500 if state == "Outdated" else 0) if state else observed
+    return observed
+
+
+@pytest.mark.parametrize(
+    ("states", "reports", "source"),
+    [
+        ({"a": "Outdated"}, {A: log(9, 99), B: log(2, 80)}, None),
+        ({"a": "Outdated"}, {A: log(9, 99), B: log(2, 80), C: log(2, 90)}, (C, True)),
+        ({"a": "Outdated"}, {A: log(9, 99), B: log(2, 80), C: failed("NotFound")}, (B, False)),
+        ({"a": "Damaged"}, {B: log(2, 80)}, None),
+        ({"a": "Damaged"}, {B: log(2, 80), C: failed("NotFound")}, (B, False)),
+        ({"a": "Damaged", "b": "Outdated"}, {B: log(2, 80), C: failed("NotFound")}, None),
+        ({"a": "Disputed", "b": "Disputed", "c": "Disputed"}, {A: log(2, 9), B: log(2, 8), C: log(2, 7)}, None),
+    ],
+    ids=["no majority", "a majority", "the last good one", "awaited", "damaged", "only old data", "disputed"],
+)
+def test_a_bad_volume_is_neither_preferred_nor_counted(states, reports, source):
+    assert source_of(inspected(with_states(FENCED, **states), reports=reports)) == source
+
+
+def test_a_damaged_volume_is_used_only_if_it_is_named():
+    damaged = with_states(without(FENCED, Kind.CLAIM, B, C), a="Damaged")
+    message = decide(inspected(damaged)).blocked[0].message
+    assert A in message
+    assert "claimName" in message
+    named = {"volumes": {"clusterID": ID, "claimName": A}}
+    assert source_of(inspected(damaged, named, reports={A: log(2, 90)})) == (A, False)
+
+
+def test_a_volume_below_its_minimum_revision_is_outdated_although_no_start_check_has_run():
+    minimum = {"minimum-revision": b"700", "minimum-revision-at": timestamp(NOW).encode()}
+    put_back = having(FENCED, with_data(FENCED.secrets[A], minimum))
+    assert source_of(inspected(put_back, reports={A: log(2, 90), B: log(2, 80)})) is None
+
+
+def test_while_the_members_differ_the_user_chooses_a_volume_before_any_member_stops():
+    disputed = with_record(SERVING, maintenance=Maintenance(hashes=HashCheck(groups=((A, B), (C,)))))
+    plan = decide(in_phase(disputed, "Preparing", source=VOLUMES))
+    assert (phase_of(plan), block_reasons(plan)[-1]) == ("Preparing", "NoUsableVolume")
+    named = {"volumes": {"clusterID": ID, "claimName": C}}
+    assert phase_of(decide(in_phase(disputed, "Preparing", source=named))) == "Stopping"
+
+
+@pytest.mark.parametrize(("claim", "phase"), [(A, None), ("orders-kept", "Preparing")])
+def test_a_quorum_does_not_make_a_restore_from_a_removed_members_claim_needless(claim, phase):
+    request = a_request({"volumes": {"clusterID": ID, "claimName": claim}})
+    assert phase_of(decide(replace(SERVING, restores=(request,)))) == phase

@@ -146,7 +146,7 @@ def test_a_volume_that_a_rollback_has_left_behind_is_used_only_by_name():
     claim = objects()["PersistentVolumeClaim"][0]
     claim["metadata"]["annotations"] = {HELD: "true"}
     kube, health = FakeKube(persistentvolumeclaims=[claim]), a_health(**LOST_QUORUM)
-    with pytest.raises(PluginError, match="no claim has data"):
+    with pytest.raises(PluginError, match="choose one with --claim"):
         restore_sources.from_volumes(kube, health, None)
     assert restore_sources.from_volumes(kube, health, LEADER).spec["volumes"]["claimName"] == LEADER
 

@@ -3,6 +3,8 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
+
 from etcd_operator.api.times import timestamp
 from etcd_operator.record import Rollback
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
@@ -56,3 +58,11 @@ def test_an_accepted_rollback_starts_it_again_without_the_held_member():
     assert expected(HIGH, of=accepted) is None
     assert expected(HIGH, accepted) == 1
     assert expected(HIGH, accepted, reporting(accepted, A, revision=5), accepted) == 5
+
+
+@pytest.mark.parametrize("hours", [-3, 3])
+def test_what_an_accepted_rollback_gives_up_does_not_depend_on_the_clock(hours):
+    at = NOW + timedelta(hours=hours)
+    accepted = replace(with_record(HIGH, rollback=replace(ACCEPTED, accepted_at=at)), at=NOW)
+    assert expected(HIGH, of=accepted) is None
+    assert expected(HIGH, reporting(accepted, A, revision=5), of=accepted) == 5

@@ -1,0 +1,58 @@
+"""What is known about the data on each claim: from this observation, and from what earlier ones have saved there."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.plan.facts.credentials import bootstrap_disabled
+from etcd_operator.plan.facts.hashes import is_disputed, outvoted
+from etcd_operator.plan.facts.minimum_revision import outdated
+from etcd_operator.plan.facts.rollback import behind
+from etcd_operator.resources.data_state import BY_HASH, DataState, Verdict, read_verdict
+from etcd_operator.resources.ownership import CLUSTER_ID
+
+if TYPE_CHECKING:
+    from etcd_operator.plan.state import ClusterState
+
+
+def may_have_data(state: ClusterState, member: str) -> bool:
+    """Return whether the member has a volume on which etcd has run, or to which data may have been restored."""
+    claim = state.observed.claims.get(member)
+    if claim is None or not claim.bound:
+        return False
+    return CLUSTER_ID in claim.meta.labels or bootstrap_disabled(state, member) or not state.record.accepts_clients
+
+
+def verdicts(state: ClusterState) -> dict[str, Verdict]:
+    """Return what is known against each claim, also those of earlier clusters. The others count as good copies."""
+    claims = {**state.observed.kept_claims, **state.observed.claims}
+    saved = {name: read_verdict(claim.meta.annotations) for name, claim in claims.items()}
+    own = (name for name in state.record.named if state.record.accepts_clients and may_have_data(state, name))
+    current = saved | {name: _verdict(state, name, saved[name]) for name in own}
+    return {name: verdict for name, verdict in current.items() if verdict is not None}
+
+
+def _verdict(state: ClusterState, name: str, saved: Verdict | None) -> Verdict | None:
+    """Return what is known about a member. The saved verdict stands until the member shows that it has recovered."""
+    record = state.record
+    if name in outvoted(state):
+        return Verdict(DataState.DAMAGED)
+    if saved is not None and saved.state in {*BY_HASH, DataState.SUPERSEDED}:
+        return saved
+    if name in record.superseded:
+        return Verdict(DataState.SUPERSEDED)
+    if name in record.voters and is_disputed(state):
+        return Verdict(DataState.DISPUTED)
+    return _by_revision(state, name, saved) if name in record.all_members else saved
+
+
+def _by_revision(state: ClusterState, name: str, saved: Verdict | None) -> Verdict | None:
+    if (rollback := state.record.rolled_back) is not None:
+        return Verdict(DataState.OUTDATED if name in rollback.behind else DataState.MAY_BE_NEWER, rollback.found)
+    if (revision := (behind(state) | outdated(state)).get(name)) is not None:
+        # A member that is behind may still apply writes. The first revision stays, so that the claim does, too.
+        return (
+            saved if saved is not None and saved.state is DataState.OUTDATED else Verdict(DataState.OUTDATED, revision)
+        )
+    has_recovered = state.membership is not None and name in state.membership.serving
+    return None if has_recovered else saved

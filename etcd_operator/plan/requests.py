@@ -1,0 +1,60 @@
+"""Reports what a user has asked for, and has to wait for the end of an emergency. It changes no step."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.plan.facts import space
+from etcd_operator.plan.facts.volumes import volume_replacement_reason
+from etcd_operator.plan.holds import Operation, emergencies, hold
+from etcd_operator.plan.model import Blocker, Plan
+from etcd_operator.plan.rules.authorities import requested_rotations
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_operator.plan.state import ClusterState
+
+
+def with_waiting_requests(state: ClusterState, plan: Plan) -> Plan:
+    """Return `plan` with a blocker for each request that an emergency holds up."""
+    cluster = state.observed.cluster
+    if cluster.spec.paused or cluster.meta.deleting or not cluster.spec.replicas:
+        return plan
+    if next(emergencies(state), None) is None:
+        return plan
+    waiting = tuple(
+        Blocker(what, BlockReason.ON_HOLD, emergency.value)
+        for what, needed in (*_of_cas(state), *(() if state.record.is_fenced else _of_members(state)))
+        if (emergency := hold(state, *needed))
+    )
+    if waiting and plan.action is Action.STABLE:
+        plan = replace(plan, action=Action.BLOCKED, message=waiting[0].message)
+    return replace(plan, blocked=(*plan.blocked, *waiting))
+
+
+def _of_cas(state: ClusterState) -> Iterator[tuple[str, tuple[Operation, ...]]]:
+    """Yield the rotations with what they need. Members restart in each rotation."""
+    needed = (Operation.ROTATE, Operation.RESTART)
+    if requested := requested_rotations(state):
+        is_second = any(state.cas.intact[name].rotation for name in requested)
+        yield "start the requested CA rotation", (*needed, *((Operation.ROTATE_AGAIN,) if is_second else ()))
+    if any(ca.rotation for ca in state.cas.intact.values()):
+        yield "continue the CA rotation", needed
+
+
+def _of_members(state: ClusterState) -> Iterator[tuple[str, tuple[Operation, ...]]]:
+    """Yield the changes of the members with what they need. A restore applies the spec to its own members."""
+    record, spec, pods = state.record, state.observed.cluster.spec, state.observed.pods
+    if len(record.voters) != spec.replicas:
+        yield f"change from {len(record.voters)} to {spec.replicas} members", (Operation.CHANGE_MEMBERS,)
+    if any(volume_replacement_reason(state, name) for name in record.voters):
+        yield "replace the volumes", (Operation.CHANGE_MEMBERS,)
+    if record.target_version != spec.version or any(
+        state.changed_settings(pods[name]) for name in record.voters if name in pods
+    ):
+        yield "restart the members with the changed settings", (Operation.RESTART,)
+    if record.maintenance.running is not None or space.request(state):
+        yield "defragment", (Operation.RESTART,)

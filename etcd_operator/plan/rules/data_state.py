@@ -1,0 +1,63 @@
+"""Keeps claims that may be needed, and saves on each claim what is known about its data."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.conditions import Action
+from etcd_operator.plan.facts.data_state import may_have_data, verdicts
+from etcd_operator.plan.holds import Operation, hold
+from etcd_operator.plan.model import Delete, Patch, Plan, save
+from etcd_operator.resources.data_state import read_verdict, verdict_annotations
+from etcd_operator.resources.kinds import Kind
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_operator.plan.state import ClusterState
+
+
+def keep_claims(state: ClusterState) -> Plan | None:
+    """Record that the claims of removed members stay, if they are held or an emergency forbids their deletion.
+
+    The emergency may end with the wrong data, so they aren't deleted afterwards either.
+    """
+    record = state.record
+    doomed = [each.member for each in record.pending_cleanup if not each.retain_volume]
+    is_held = bool(doomed) and hold(state, Operation.DELETE_CLAIM) is not None
+    kept = [name for name in doomed if name in record.held or (is_held and may_have_data(state, name))]
+    if not kept:
+        return None
+    cleanup = tuple(
+        replace(each, retain_volume=True) if each.member in kept else each for each in record.pending_cleanup
+    )
+    why = f"keeping the claims of {', '.join(kept)}, which may have data that the members lack"
+    return save(Action.KEEP_VOLUMES, why, replace(record, pending_cleanup=cleanup))
+
+
+def mark_superseded(state: ClusterState) -> Plan | None:
+    """Mark the claims that an accepted rollback has given up, before the record forgets their members."""
+    steps = tuple(step for step in _changes(state) if step.name in state.record.superseded) if state.record.held else ()
+    return Plan(Action.KEEP_VOLUMES, steps[0].why, state.record, steps) if steps else None
+
+
+def with_data_states(state: ClusterState, plan: Plan) -> Plan:
+    """Return `plan` with the steps that save what is known about the claims. They don't wait for anything."""
+    cluster = state.observed.cluster
+    if cluster.spec.paused or cluster.meta.deleting:
+        return plan
+    changed = {step.name for step in plan.steps if isinstance(step, Patch | Delete) and step.kind is Kind.CLAIM}
+    steps = tuple(step for step in _changes(state) if step.name not in changed)
+    if steps and plan.action is Action.STABLE:
+        return replace(plan, action=Action.KEEP_VOLUMES, message=steps[0].why, steps=steps)
+    return replace(plan, steps=(*plan.steps, *steps))
+
+
+def _changes(state: ClusterState) -> Iterator[Patch]:
+    known = verdicts(state)
+    for name, claim in sorted(state.observed.claims.items()):
+        verdict = known.get(name)
+        if verdict != read_verdict(claim.meta.annotations) and not claim.meta.deleting:
+            why = f"claim {name}: {'its data is current' if verdict is None else verdict.state.meaning}"
+            yield Patch(Kind.CLAIM, claim.meta, {"metadata": {"annotations": verdict_annotations(verdict)}}, why)
