@@ -100,7 +100,11 @@ class History:
 
 
 def draw(seed):
-    """Return the history of a seed. Consecutive seeds take turns with the processes, and with one of their actions."""
+    """Return the history of a seed.
+
+    Of three seeds, one has only random actions, one a process and random actions, and one a process that another one
+    interrupts. Consecutive seeds take turns with the first process and with one action, so that a few hundred have all.
+    """
     chance = random.Random(seed)  # noqa: S311
     settings = {
         "replicas": chance.choice((1, 3, 3, 3, 3, 3, 3, 5)),
@@ -113,10 +117,14 @@ def draw(seed):
     steps, names = [("backup",), ("copy",), ("wait", 1)], sorted(ACTIONS)
     count = chance.randint(3, 7)
     if seed % 3:
-        needs, process, ticks = PROCESSES[(seed - seed // 3) % len(PROCESSES)]
-        settings, count = settings | needs, chance.randint(1, 3)
+        first, process, ticks = PROCESSES[(seed - seed // 3) % len(PROCESSES)]
+        settings, count = settings | first, chance.randint(1, 3)
         steps += [*process, ("wait", chance.randint(0, ticks))]
-    chosen = [names[seed % len(names)], *chance.choices(names, [ACTIONS[name].weight for name in names], k=count - 1)]
+    if seed % 3 == 2:
+        needs, process, ticks = chance.choice([each for each in PROCESSES if each[1]])
+        settings, count = settings | needs | first, 1
+        steps += [*process, ("wait", chance.randint(0, min(ticks, 8)))]
+    chosen = [names[seed % len(names)], *chance.choices(names, [ACTIONS[name].weight ** 2 for name in names], k=count - 1)]
     chance.shuffle(chosen)
     for name in chosen:
         arguments = ACTIONS[name].arguments

@@ -5,6 +5,7 @@ from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.etcd.versions import parse_version
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.quantity import whole_number
 from tests.simulation import outcomes, storage
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import require
@@ -56,7 +57,7 @@ def _needs_another_volume(cluster, blocker):
     claims = (claim for claim in world.server.list(Kind.CLAIM) if claim["metadata"]["name"] in _named(world, blocker))
     return any(
         asked.get("storageClassName") not in (None, claim["spec"]["storageClassName"])
-        or storage.requested_bytes(claim) < storage.whole_number(asked["size"])
+        or storage.requested_bytes(claim) < whole_number(asked["size"])
         for claim in claims
     )
 
@@ -84,6 +85,11 @@ def _has_lost_its_source(cluster, _):
     return bool(restore and restore.volume) and restore.volume.claim not in truth.volumes(cluster.world)
 
 
+def _exceeds_quota(cluster, _):
+    etcd, asked = cluster.world.etcd, whole_number(cluster.world.cluster["spec"]["etcd"]["quota"])
+    return any(etcd.database(process).size > asked for process in etcd.processes.values())
+
+
 def _lacks_healthy_voters(cluster, _):
     known = actual_state(cluster.world)
     return known.healthy != known.voters
@@ -101,6 +107,7 @@ CHECKS = {
     BlockReason.DATA_ROLLED_BACK: lambda cluster, _: bool(cluster.witness.put_back),
     BlockReason.CORRUPT: _differ,
     BlockReason.NO_SPACE: lambda cluster, _: "NOSPACE" in cluster.world.etcd.alarms,
+    BlockReason.QUOTA: _exceeds_quota,
     BlockReason.DEFRAGMENTATION: lambda cluster, _: actual_state(cluster.world).size < 3,
     BlockReason.VERSION_REJECTED: _cannot_change_version,
     BlockReason.VOLUME_REPLACEMENT_REQUIRED: _needs_another_volume,
