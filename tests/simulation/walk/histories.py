@@ -43,6 +43,8 @@ PROCESSES = (
     (_NO_REPAIR, _KNOWN_DAMAGE, 1),
     (_NO_REPAIR, [*_KNOWN_DAMAGE, ("lose", 0)], 3),
     (_NO_REPAIR | {"replicas": 5}, [*_KNOWN_DAMAGE, ("lose", 2), ("lose", 3), ("lose", 4)], 3),
+    (_NO_REPAIR | {"replicas": 5}, [*_KNOWN_DAMAGE, ("break log", 3)], 10),
+    ({}, [("when deleted", "Delete"), ("wait", 3), ("when deleted", "Retain")], 2),
     ({"auth": False}, [("user", "add shop"), ("auth", True)], 4),
     ({"auth": True}, [("user", "add shop"), ("settle",), ("user", "rotate shop")], 3),
     ({"replicas": 1}, [("replicas", 3)], 14),
@@ -124,7 +126,10 @@ def draw(seed):
         needs, process, ticks = chance.choice([each for each in PROCESSES if each[1]])
         settings, count = settings | needs | first, 1
         steps += [*process, ("wait", chance.randint(0, min(ticks, 8)))]
-    chosen = [names[seed % len(names)], *chance.choices(names, [ACTIONS[name].weight ** 2 for name in names], k=count - 1)]
+    chosen = [
+        names[seed % len(names)],
+        *chance.choices(names, [ACTIONS[name].weight ** 2 for name in names], k=count - 1),
+    ]
     chance.shuffle(chosen)
     for name in chosen:
         arguments = ACTIONS[name].arguments

@@ -4,9 +4,10 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.etcd.versions import parse_version
+from etcd_operator.plan.holds import Emergency
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.quantity import whole_number
-from tests.simulation import outcomes, storage
+from tests.simulation import outcomes, rotations, storage
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import require
 from tests.simulation.walk import truth
@@ -62,13 +63,40 @@ def _needs_another_volume(cluster, blocker):
     )
 
 
-def _has_no_usable_volume(cluster, _):
-    world = cluster.world
+def _has_no_usable_volume(cluster, blocker):
+    """Return whether no volume is good, or the user is asked to name one because the operator can't know which is."""
+    world, witness = cluster.world, cluster.witness
     source = world.lineage.asked[world.lineage.running].source.volumes
     found = truth.volumes(world, hex_id(source.cluster_id))
-    bad = {*world.history.removed, *cluster.witness.put_back}
+    bad = {*world.history.removed, *witness.put_back}
     wanted = (volume for name, volume in found.items() if source.claim_name in (None, name) and name not in bad)
-    return all(volume.is_damaged for volume in wanted)
+    is_unclear = bool(witness.put_back) or (_was_damaged(world) and not witness.known_damaged)
+    asks = source.claim_name is None and "volumes.claimName" in blocker["message"]
+    return all(volume.is_damaged for volume in wanted) or (is_unclear and asks)
+
+
+def _was_damaged(world):
+    return any(database.flaw for database in world.etcd.databases.values())
+
+
+def _has_its_emergency(cluster, blocker):
+    world = cluster.world
+    match Emergency(blocker["message"]):
+        case Emergency.ROLLBACK:
+            return bool(cluster.witness.put_back)
+        case Emergency.DATA_DIFFERS | Emergency.DATA_IN_DOUBT:  # without a quorum, nothing can end the doubt
+            return _differ(cluster, blocker) or (_was_damaged(world) and not actual_state(world).agreed)
+        case Emergency.ROTATION:
+            return bool(rotations.rotation(world))
+        case Emergency.FIRST_RESTORE:
+            return not world.history.served
+        case _:
+            return bool(truth.open_restores(world))
+
+
+def _lists_a_former_member(cluster, _):
+    world = cluster.world
+    return bool(cluster.witness.put_back and actual_state(world).names - {*world.record.all_members})
 
 
 def _rejects_backup(cluster, blocker):
@@ -118,6 +146,8 @@ CHECKS = {
     BlockReason.NO_USABLE_VOLUME: _has_no_usable_volume,
     BlockReason.BACKUP_REJECTED: _rejects_backup,
     BlockReason.RESTORE_FAILED: _has_lost_its_source,
+    BlockReason.ON_HOLD: _has_its_emergency,
+    BlockReason.UNMANAGED_MEMBER: _lists_a_former_member,
     BlockReason.STALLED: lambda cluster, _: len(cluster.blockers) > 1,
 }
 """The reasons that can outlast the faults of the walk. Each check gets the cluster and the blocker."""

@@ -61,7 +61,7 @@ def says_what_waits(world):
     for body in truth.open_restores(world):
         require(world, bool(body.get("status", {}).get("message")), "S2: an EtcdRestore waits without a message")
     reasons = {blocker["reason"] for blocker in status["plan"]["blocked"]}
-    if reasons & _STOP_EVERYTHING or not world.replicas or not world.bootstrapped:
+    if reasons & _STOP_EVERYTHING or world.record.is_fenced or not world.replicas or not world.bootstrapped:
         return
     text = json.dumps([status["plan"], status.get("warnings"), status["conditions"]]).lower()
     annotations = world.cluster["metadata"].get("annotations", {})

@@ -6,7 +6,11 @@ import yaml
 
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources.kinds import Kind
-from tests.simulation import outcomes, rotations
+from tests.simulation import events, outcomes, rotations
+from tests.simulation.changes import Remove
+from tests.simulation.kubernetes import merged
+from tests.simulation.scenario import NAME
+from tests.simulation.triggers import at_once
 from tests.simulation.walk import requests, truth
 
 _ANNOTATE = re.compile(r"kubectl -n \S+ annotate (?:--overwrite )?etcd \S+ (?:--overwrite )?([\w./-]+)=([\w:.+-]*\w)")
@@ -48,13 +52,18 @@ def _settings(cluster):
 
 
 def _open_restore(cluster):
-    """Give up a restore that is blocked or can't begin, or accept the alarm in its data if that is the way."""
+    """Give up a restore that is blocked or can't begin, or apply it again with the field that its message names."""
     for body in truth.open_restores(cluster.world):
         message = body["status"]["message"]
         if "acceptCorrupt" in message and not body["spec"]["acceptCorrupt"]:
             cluster.do("cancel")
             cluster.settle()
             return requests.apply_restore(cluster, body["spec"] | {"acceptCorrupt": True})
+        claim = re.search(rf"{NAME}-[a-z0-9]{{5}}\b", message)
+        if "set volumes.claimName" in message and claim and "claimName" not in body["spec"]["volumes"]:
+            cluster.do("cancel")
+            cluster.settle()
+            return requests.apply_restore(cluster, merged(body["spec"], {"volumes": {"claimName": claim[0]}}))
         if body["status"]["phase"] == "Pending" or body["status"].get("progress", "").startswith("blocked"):
             return cluster.do("cancel")
     return False
@@ -83,6 +92,9 @@ def _annotation(cluster):
 
 def _by_hand(cluster):
     world = cluster.world
+    if found := re.search(r"etcdctl member remove ([0-9a-f]+)", str(cluster.blockers)):
+        world.apply_event(events.etcdctl(found[0], lambda _: Remove(int(found[1], 16)), when=at_once))
+        return True
     if _says(cluster, "etcdctl alarm disarm"):
         return cluster.do("disarm")
     if _says(cluster, "replace the minority yourself"):
