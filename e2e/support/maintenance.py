@@ -72,9 +72,13 @@ def defragmented(
     return found
 
 
-def damage_a_value(cluster: Cluster, orders: EtcdCluster, member: str) -> str:
-    """Write a key, change its value on the disk of `member`, and return the value. The key is its reverse."""
-    eventually(lambda: _all_are_trusted(orders))
+def damage_a_value(cluster: Cluster, orders: EtcdCluster, member: str, *, is_compared: bool = True) -> str:
+    """Write a key, change its value on the disk of `member`, and return the value. The key is its reverse.
+
+    In a cluster whose data `is_compared` as routine maintenance, this happens after the first comparison.
+    """
+    if is_compared:
+        eventually(lambda: _all_are_trusted(orders))
     value = f"precious-{secrets.token_hex(4)}"
     volume = Volume.of(cluster, orders.kube, orders.claim(member))
     with orders.etcd() as etcd:

@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.times import timestamp
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.secret import MINIMUM_REVISION
 from tests.simulation import pod_status, restore_pods
 from tests.simulation.controllers import claim_of, claims_of
 from tests.simulation.kubelet import Kubelet, Sandbox
+from tests.simulation.kubernetes import secret_data
 from tests.simulation.pod_status import report, stages
 from tests.simulation.restore_pods import NO_BACKUP, BackupStore, restores
 from tests.simulation.scheduler import node, schedule
@@ -185,7 +187,10 @@ class Nodes:
         else:
             claims = (self.server.find(Kind.CLAIM, metadata["namespace"], name) for name in claims_of(pod))
             uids = ["" if claim is None else claim["metadata"]["uid"] for claim in claims]
-            report(self.server, pod, restore_pods.ended(pod, self.etcd, self.store, uids, now=self.server.now))
+            about = pod["metadata"]
+            old = int(secret_data(self.server, about["namespace"], about["name"]).get(MINIMUM_REVISION, 0))
+            status = restore_pods.ended(pod, self.etcd, self.store, uids, now=self.server.now, old=old)
+            report(self.server, pod, status)
 
     def _end_orphans(self) -> None:
         """End processes whose Pod is gone, on nodes whose kubelet can reach the API server."""

@@ -70,24 +70,29 @@ def readable(etcd: Etcd, claim: str) -> DataDirectory | None:
     return etcd.stored.get(claim) if etcd.damaged.get(claim, FULL) == FULL else None
 
 
-def ended(pod: Json, etcd: Etcd, store: BackupStore, claims: list[str], *, now: datetime) -> Json:
-    """Run the Pod to its end, and return its status. `claims` are the UIDs of its claims."""
+def ended(pod: Json, etcd: Etcd, store: BackupStore, claims: list[str], *, now: datetime, old: int = 0) -> Json:
+    """Run the Pod to its end, and return its status. `claims` are the UIDs of its claims.
+
+    Writes up to the revision `old` are more than a minute old, so a database has them if its log does.
+    """
     containers = {
         each["name"]: each["args"] for each in (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"])
     }
     try:
-        return _status(now, _reports(containers, etcd, store, claims))
+        return _status(now, _reports(containers, etcd, store, claims, old))
     except _FailedError as failed:
         container, reason, message = failed.args
         return _status(now, {container: {"error": {"reason": reason, "message": message}}}, code=4)
 
 
-def _reports(containers: dict[str, list[str]], etcd: Etcd, store: BackupStore, claims: list[str]) -> dict[str, Json]:
+def _reports(
+    containers: dict[str, list[str]], etcd: Etcd, store: BackupStore, claims: list[str], old: int
+) -> dict[str, Json]:
     """Do what the containers with these arguments do, and return their reports."""
     if FIND in containers:
         return {FIND: _found(store, containers[FIND][1])}
     if INSPECT in containers:
-        return {INSPECT: _inspected(_log_on(etcd, claims[0], INSPECT))}
+        return {INSPECT: _inspected(_log_on(etcd, claims[0], INSPECT), old)}
     if MARK in containers:
         _mark(etcd, claims[0])
         return {MARK: {}}
@@ -141,11 +146,11 @@ def _log_on(etcd: Etcd, claim: str, container: str) -> DataDirectory:
     return data
 
 
-def _inspected(data: DataDirectory) -> Json:
-    """Return the report about a volume. Its database lacks the last write, which only the log has."""
+def _inspected(data: DataDirectory, old: int) -> Json:
+    """Return the report about a volume. Its database lacks the last write, unless that is old."""
     term, index = data.log.up_to_date
     sizes = {"databaseBytes": _SIZE, "dataBytes": _SIZE}
-    position = {"term": term, "index": index, "revision": max(1, data.log.revision - 1)}
+    position = {"term": term, "index": index, "revision": max(1, data.log.revision - (data.log.revision > old))}
     return {"clusterID": hex_id(data.cluster_id), **position, **sizes, "modifiedAt": _TIME}
 
 

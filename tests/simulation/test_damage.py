@@ -1,0 +1,141 @@
+"""Histories in which damage, rollbacks, scaling and restores meet. All invariants of the walk are checked, too."""
+
+import pytest
+
+from etcd_operator.resources.kinds import Kind
+from tests.simulation.walk import truth
+from tests.simulation.walk.cluster import new_cluster
+
+MAINTENANCE = ("on", "no repair", "off")
+
+
+def good_volumes(cluster):
+    return {name for name, volume in truth.volumes(cluster.world).items() if not volume.is_damaged}
+
+
+def restore_status(cluster):
+    return cluster.world.server.list(Kind.RESTORE)[-1]["status"]
+
+
+def after(cluster, *steps):
+    for step in steps:
+        assert cluster.do(*((step,) if isinstance(step, str) else step)), step
+    return cluster
+
+
+def with_known_damage(member="follower", **setup):
+    cluster = after(new_cluster(maintenance="no repair", **setup), ("damage", member), ("hours", 25), "settle")
+    (damaged,) = truth.damaged(cluster.world)
+    return cluster, damaged
+
+
+def rolled_back(**setup):
+    return after(new_cluster(**setup), "copy", ("wait", 1), ("put back", 2), "settle", "others start", "settle")
+
+
+@pytest.mark.parametrize("maintenance", MAINTENANCE)
+@pytest.mark.parametrize("change", [("replicas", 1), ("storage", "fast")], ids=["3 to 1", "new volumes"])
+def test_no_good_volume_is_deleted_if_the_leader_is_damaged(change, maintenance):
+    cluster = after(new_cluster(maintenance=maintenance), ("damage", "leader"), change)
+    cluster.settle()
+    assert good_volumes(cluster)
+    assert not truth.damaged(cluster.world) or "CorruptAlarm" in cluster.reasons
+    cluster.recover()
+
+
+@pytest.mark.parametrize("maintenance", MAINTENANCE)
+def test_the_claims_are_kept_if_the_hashes_cannot_be_compared(maintenance):
+    cluster = after(new_cluster(maintenance=maintenance), ("damage", "leader"), ("hashes fail", True))
+    good = good_volumes(cluster)
+    after(cluster, ("replicas", 1)).settle()
+    assert (len(cluster.world.members), good_volumes(cluster)) == (1, good)
+    (warning,) = (each for each in cluster.world.status["warnings"] if each["reason"] == "UnusedVolumes")
+    assert all(f"{name} is kept" in warning["message"] for name in good)
+
+
+@pytest.mark.parametrize("then", ["no repair", "off"])
+def test_the_majority_keeps_its_clients_when_its_pods_are_recreated(then):
+    cluster, damaged = with_known_damage()
+    cluster.do("maintenance", then)
+    for number, name in enumerate(cluster.world.members):
+        if name != damaged:
+            after(cluster, ("pod", number), "settle")
+    assert set(truth.with_clients(cluster.world)) == {*cluster.world.members} - {damaged}
+
+
+@pytest.mark.parametrize("victim", range(5))
+@pytest.mark.parametrize("is_deleted", [False, True], ids=["without a quorum", "of a deleted cluster"])
+def test_a_restore_never_takes_the_damaged_volume(victim, is_deleted):
+    cluster, damaged = with_known_damage(victim, replicas=5)
+    after(cluster, *(("lose", number) for number in [each for each in range(5) if each != victim][:3]), "settle")
+    if is_deleted:
+        after(cluster, ("delete cluster", "background"), "settle", "create cluster", "settle")
+    after(cluster, ("restore", "printed"), "settle")
+    status = restore_status(cluster)
+    assert (status["phase"], status["lost"]) == ("Complete", "possibly the last writes")
+    assert status["source"]["claimName"] != damaged
+
+
+def test_a_restore_finds_the_newer_volume_of_a_cluster_that_was_deleted_during_a_rollback():
+    cluster = rolled_back()
+    (held,) = cluster.world.record.held
+    after(cluster, ("delete cluster", "background"), "settle", "create cluster", "settle")
+    after(cluster, ("restore", "printed"), "settle")
+    assert restore_status(cluster)["source"]["claimName"] == held
+
+
+def test_an_outdated_volume_does_not_count_toward_the_majority():
+    cluster = after(new_cluster(), "copy", ("wait", 1), *[("hours", 2), ("wait", 2)] * 2, ("slow", 2), ("write", 3))
+    after(cluster, ("node off", 0), ("put one back", 1), "settle", ("restore", "printed"), "settle")
+    assert restore_status(cluster)["phase"] == "Restoring"
+    assert f"{cluster.world.members[0]} may have the last writes" in restore_status(cluster)["message"]
+    after(cluster, "heal", "settle")
+    assert (restore_status(cluster)["phase"], restore_status(cluster)["lost"]) == ("Complete", "nothing")
+
+
+def test_the_status_names_a_superseded_volume_that_is_the_last_one():
+    cluster = rolled_back()
+    (held,) = cluster.world.record.held
+    after(cluster, "accept", ("wait", 1), ("lose", 0), ("lose", 1), "settle", ("restore", "printed"), "settle")
+    assert held in restore_status(cluster)["message"]
+    assert "claimName" in restore_status(cluster)["message"]
+
+
+def test_under_corrupt_the_only_good_volume_can_be_restored():
+    cluster = after(new_cluster(), ("damage", "leader"), ("lose", 1), "settle", "alarm", "settle")
+    (good,) = good_volumes(cluster)
+    after(cluster, ("restore", cluster.world.members.index(good)), "settle")
+    assert restore_status(cluster)["phase"] == "Complete"
+    assert not truth.damaged(cluster.world)
+    assert cluster.write()
+
+
+def test_a_sole_voter_serves_again_when_the_learner_that_differed_is_gone():
+    cluster = after(new_cluster(replicas=1), ("replicas", 3), "learner runs", ("damage", "learner"), ("container", 0))
+    cluster.settle()
+    assert (cluster.reasons, len(truth.with_clients(cluster.world))) == (set(), 3)
+
+
+def test_a_rollback_is_accepted_once_although_the_clock_went_back():
+    cluster = after(new_cluster(), ("hours", 5), ("wait", 2), "copy", ("wait", 1), ("put back", 3), ("clock back", 3))
+    after(cluster, "settle", "accept", "settle")
+    assert cluster.conditions["DataRolledBack"] == "False"
+    assert cluster.write()
+
+
+def test_a_damaged_member_that_a_rollback_brings_back_is_to_be_removed_again():
+    cluster = after(new_cluster(accepts_loss=True), "copy", ("wait", 1), ("damage", "follower"), "alarm", "settle")
+    after(cluster, ("write", 2), ("wait", 1), ("put back", 2), "settle", "others start", "settle", "accept", "settle")
+    assert "StatusLost" not in cluster.reasons
+    assert any("etcdctl member remove" in each["message"] for each in cluster.blockers)
+    cluster.recover()
+    assert not cluster.blockers
+
+
+def test_a_rotation_says_that_it_waits_for_a_paused_restore_and_starts_when_that_is_deleted():
+    cluster = after(new_cluster(), "backup", ("restore", "backup paused"), "settle", "rotate", "settle")
+    assert [(each["reason"], each["action"]) for each in cluster.blockers] == [
+        ("OnHold", "start the requested CA rotation")
+    ]
+    after(cluster, "cancel", "settle")
+    assert "rotation" in cluster.world.status["certificates"]
