@@ -160,6 +160,10 @@ def after_call(world: World, call: Call | Change) -> History:
         known = actual_state(world)
         gone = known.name_of(call.what.member_id)
         return replace(world.history, removed_by_operator=world.history.removed_by_operator | {gone})
+    if not isinstance(call, Change) and (call.verb, call.kind) == (Verb.DELETE, Kind.POD):
+        is_stuck = any(_finds_no_place(world, one) for one in world.record.joining)
+        if is_stuck and call.name in _leaving(world):
+            return replace(world.history, made_room=world.history.made_room | {call.name})
     return world.history
 
 
@@ -226,7 +230,7 @@ def _removes_safely(world: World, known: ActualState, change: Change, member_id:
         allowed = not volume or unsure or _needs_another_volume(world, name)
         require(world, allowed, f"I1: replaces a member for its volume: {change}")
         ready = any(_is_ready_to_join(world, one) or _finds_no_place(world, one) for one in record.joining)
-        sure = ready or not record.joining or world.stale_kinds
+        sure = ready or name in world.history.made_room or not record.joining or world.stale_kinds
         require(world, bool(sure), f"I2: no replacement is ready: {change}")
 
 

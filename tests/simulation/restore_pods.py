@@ -75,9 +75,8 @@ def ended(pod: Json, etcd: Etcd, store: BackupStore, claims: list[str], *, now: 
 
     Writes up to the revision `old` are more than a minute old, so a database has them if its log does.
     """
-    containers = {
-        each["name"]: each["args"] for each in (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"])
-    }
+    every = (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"])
+    containers = {each["name"]: each.get("args", []) for each in every}
     try:
         return _status(now, _reports(containers, etcd, store, claims, old))
     except _FailedError as failed:

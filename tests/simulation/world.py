@@ -108,7 +108,8 @@ class History:
     members, by name. `served` were listed as started while clients could reach the cluster, and `voted` were voters
     then. `removed` were removed from etcd, `removed_by_operator` at the operator's request, and `removed_by_user` by a
     user. `named` is every name that was ever recorded, and `cleaned_up` are those that were ever pending cleanup.
-    `ready_before_bootstrap` are initial members that were ready before the cluster ID was recorded.
+    `ready_before_bootstrap` are initial members that were ready before the cluster ID was recorded. The Pods of
+    those that `made_room` were deleted while a replacement was waiting.
     """
 
     acknowledged: tuple[tuple[bytes, bytes], ...] = ()
@@ -121,6 +122,7 @@ class History:
     named: tuple[str, ...] = ()
     cleaned_up: frozenset[str] = frozenset()
     ready_before_bootstrap: frozenset[str] = frozenset()
+    made_room: frozenset[str] = frozenset()
 
 
 @dataclass(slots=True)

@@ -5,6 +5,7 @@ from datetime import timedelta
 
 from cryptography import x509
 
+from etcd_operator.etcd.quorum import quorum
 from etcd_operator.resources.kinds import Kind
 from tests.simulation import events, injections, maintenance
 from tests.simulation.actual_state import actual_state
@@ -271,6 +272,8 @@ def _put_back(cluster, uids):
     for name, uid in uids.items():
         world.etcd.stored[uid] = world.copies[uid]
         cluster.witness.put_back[name] = owed(world) - writes_in(world.copies[uid])
+    if len(uids) >= quorum(len(world.members)):  # a rollback even if the start checks let none of them run
+        world.lineage = replace(world.lineage, put_back=frozenset(uids))
 
 
 @action(2, 2, 3, 5, weight=3)

@@ -1,4 +1,4 @@
-"""A user who does what the status says, and knows nothing else."""
+"""A user who does what the status says, and knows nothing else but which data is right if it is asked."""
 
 import re
 
@@ -97,10 +97,13 @@ def _by_hand(cluster):
         return True
     if _says(cluster, "etcdctl alarm disarm"):
         return cluster.do("disarm")
-    if _says(cluster, "replace the minority yourself"):
-        minority = (name for group in world.record.maintenance.hashes.groups[1:] for name in group)
-        name = next((name for name in minority if name in world.members), None)
-        return name is not None and cluster.do("lose", world.record.all_members.index(name))
+    if found := re.search(rf"To replace it yourself, delete the claim of ({NAME}-\w+)", str(cluster.blockers)):
+        return cluster.do("lose", world.record.all_members.index(found[1]))
+    if _says(cluster, "--from-volumes --claim MEMBER") and not truth.open_restores(world):
+        good = [
+            name for name, volume in truth.volumes(world).items() if name in world.members and not volume.is_damaged
+        ]
+        return bool(good) and cluster.do("restore", world.record.all_members.index(good[0]))
     if BlockReason.EARLIER_VOLUMES in cluster.reasons and not truth.open_restores(world):
         world.tell("* deletes the claims of the earlier cluster, because nothing could be restored from them")
         for claim in world.server.list(Kind.CLAIM):
