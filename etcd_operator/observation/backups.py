@@ -29,6 +29,7 @@ class Backup:
     None without a result, and `untested` whether there should be one. `save_seconds`, `stored_bytes` and
     `restore_seconds` are rounded as in the status. `cluster_id` is etcd's, and empty if the status doesn't have it.
     `existing_path`, `agreeing`, `differing` and `check` are the status' `existingPath`, `comparison` and `storeCheck`.
+    `after_rollback` is the rollback that a user had accepted when the backup began.
     """
 
     meta: Meta
@@ -52,6 +53,7 @@ class Backup:
     agreeing: tuple[str, ...] | None = None
     differing: tuple[str, ...] = ()
     check: StoreCheck | None = None
+    after_rollback: str = ""
 
     @property
     def finished(self) -> bool:

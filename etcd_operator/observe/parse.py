@@ -102,6 +102,7 @@ def backup(body: Json) -> Backup:
         store_name=status.get("storeName", ""),
         revision=status.get("revision", 0),
         cluster_id=status.get("clusterID", ""),
+        after_rollback=status.get("afterRollback", ""),
         existing_path=status.get("existingPath", ""),
         agreeing=tuple(status["comparison"].get("agreeing", ())) if "comparison" in status else None,
         differing=tuple(status.get("comparison", {}).get("differing", ())),

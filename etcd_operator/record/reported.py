@@ -19,7 +19,8 @@ class Reported:
     `revision` is the last known one, 0 while there is a quorum. `ca_generations` are by the field of
     `status.certificates`, and `has_server_name` is whether members serve a user's certificate. `blocked` has the
     reasons of all blockers, and `missing_objects` the names of objects that Kubernetes didn't let the operator create.
-    `plan` is the action and the message of the last plan, which were the same since `plan_since`.
+    `plan` is the action and the message of the last plan, which were the same since `plan_since`. `drops_fields` is
+    whether the CRD of 0.1.0 has removed fields from it, so that the results of comparing hashes can't be saved.
     """
 
     revision: int
@@ -29,6 +30,7 @@ class Reported:
     missing_objects: frozenset[str]
     plan: tuple[str, str]
     plan_since: datetime | None
+    drops_fields: bool
 
     def unchanged_since(self, action: str, message: str, now: datetime) -> datetime:
         """Return since when the status has shown this plan; `now` if it shows another one."""
@@ -47,4 +49,5 @@ def read_reported(status: Json) -> Reported:
         missing_objects=frozenset(each["missingObject"]["name"] for each in blockers if "missingObject" in each),
         plan=(plan.get("action", ""), plan.get("message", "")),
         plan_since=datetime.fromisoformat(plan["unchangedSince"]) if "unchangedSince" in plan else None,
+        drops_fields="plan" in status and "sizing" not in status,
     )

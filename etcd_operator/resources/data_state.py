@@ -21,9 +21,11 @@ class DataState(StrEnum):
 
     DAMAGED = "Damaged"
     DISPUTED = "Disputed"
+    UNVERIFIED = "Unverified"
     OUTDATED = "Outdated"
     MAY_BE_NEWER = "MayBeNewer"
     SUPERSEDED = "Superseded"
+    REMOVED = "Removed"
 
     @property
     def meaning(self) -> str:
@@ -34,6 +36,8 @@ class DataState(StrEnum):
 _MEANINGS = {
     DataState.DAMAGED: "its data differs from the data of the trusted majority",
     DataState.DISPUTED: "the members had different data, and it is unknown whose data is right",
+    DataState.UNVERIFIED: "etcd has reported that the members differ, and their hashes weren't compared since",
+    DataState.REMOVED: "its member was removed from the cluster",
     DataState.OUTDATED: "its data is from an earlier time",
     DataState.MAY_BE_NEWER: "it may have the writes that a rollback has undone",
     DataState.SUPERSEDED: "it may have the writes that a user gave up by accepting a rollback, and has no later ones",
@@ -42,7 +46,7 @@ _MEANINGS = {
 BY_HASH = frozenset({DataState.DAMAGED, DataState.DISPUTED})
 """The states that only a comparison of hashes sets and removes."""
 
-ONLY_IF_NAMED = BY_HASH | {DataState.SUPERSEDED}
+ONLY_IF_NAMED = BY_HASH | {DataState.UNVERIFIED, DataState.SUPERSEDED}
 """A restore uses such a volume only if `claimName` names it."""
 
 

@@ -175,8 +175,10 @@ def _newest_backup(observed: Observation, cluster_id: str) -> Backup | None:
 
 def _is_current(observed: Observation, backup: Backup) -> bool:
     """Return whether the backup is from after an accepted rollback. An earlier one may have a higher revision."""
-    accepted = None if observed.cluster.record.rollback is None else observed.cluster.record.rollback.accepted_at
-    return accepted is not None and backup.saved_at is not None and backup.saved_at >= accepted
+    record = observed.cluster.record
+    if record.rollback is None or not record.accepted_rollback:
+        return False
+    return backup.after_rollback == record.accepted_rollback or backup.revision > record.rollback.expected
 
 
 def _from_volumes(observed: Observation, cluster_id: str, comment: str = "") -> str:

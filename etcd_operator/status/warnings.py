@@ -12,7 +12,7 @@ from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import single_point_of_failure, survives_loss
 from etcd_operator.observation import Unknown, places_of
 from etcd_operator.plan.holds import Operation, forbidding, recorded_emergencies
-from etcd_operator.resources.data_state import state_in
+from etcd_operator.resources.data_state import DataState, state_in
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_FOR, is_replaced
 from etcd_operator.status.access import auth_warnings
 from etcd_operator.status.backup_warnings import backup_warnings
@@ -137,7 +137,8 @@ def _of_removed_members(observed: Observation, used: Container[str]) -> Iterator
     }
     if kept and cluster.spec.storage.when_scaled is WhenScaled.DELETE:
         for name, state in kept.items():
-            why = "the remaining members weren't shown to have the same data" if state is None else state.meaning
+            why = "the remaining members weren't shown to have the same data"
+            why = why if state is None or state is DataState.REMOVED else state.meaning
             yield f"the claim of the removed member {name} is kept: {why}"
         yield f"after you have checked the data, run kubectl -n {cluster.namespace} delete pvc {' '.join(kept)}"
 

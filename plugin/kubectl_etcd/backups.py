@@ -44,11 +44,28 @@ def is_own(cluster: Json, backup: Json) -> bool:
 
 
 def usable(cluster: Json, backups: list[Json]) -> list[Json]:
-    """Return the cluster's complete backups, without those that failed their test or that the store has lost."""
+    """Return the cluster's complete backups, without those that failed their test or that the store has lost.
+
+    The one with the newest data is last. Within the current cluster, revisions decide that, and not a clock.
+    """
     lost = _lost(backups)
     complete = (each for each in backups if each["status"].get("phase") == "Complete" and is_own(cluster, each))
     there = (each for each in complete if lost.isdisjoint({name_of(each), each["status"].get("path")}))
-    return [each for each in there if result_of(each) != "Failed" and "path" in each["status"]]
+    good = (each for each in there if result_of(each) != "Failed" and "path" in each["status"])
+    return sorted(good, key=lambda each: each["status"].get("revision", 0) if _is_current(cluster, each) else -1)
+
+
+def _is_current(cluster: Json, backup: Json) -> bool:
+    """Return whether the backup's revision is one of the cluster's. After a rollback, it may stand for other writes."""
+    own, status = cluster.get("status", {}), backup["status"]
+    if not is_own(cluster, backup) or status.get("clusterID") != own.get("clusterID"):
+        return False
+    rollback = own.get("membership", {}).get("rollback")
+    if rollback is None or "acceptedAt" not in rollback:
+        return rollback is None
+    return bool(
+        status.get("afterRollback") == rollback["since"] or status.get("revision", 0) > rollback["expectedRevision"]
+    )
 
 
 def is_lost(backup: Json, backups: list[Json]) -> bool:
@@ -66,10 +83,7 @@ def _lost(backups: list[Json]) -> set[str]:
 def revisions_lost(health: Health, backup: Json) -> int | None:
     """Return how many revisions the cluster has beyond the backup; None if they can't be compared."""
     status = backup["status"]
-    same = is_own(health.cluster, backup) and status.get("clusterID") == health.status.get("clusterID")
-    # After a rollback, the same revisions stand for other writes.
-    if rollback := health.status.get("membership", {}).get("rollback"):
-        same = same and "acceptedAt" in rollback and time_of(backup) >= rollback["acceptedAt"]
+    same = _is_current(health.cluster, backup)
     if not same or health.revision is None or health.revision < status.get("revision", 0):
         return None
     return int(health.revision - status.get("revision", 0))

@@ -32,6 +32,7 @@ ALL = (
     ),
     *mutations(
         "plan/facts/comparisons.py",
+        ("a proof expires", " and is_recent(state, hashes.agreed_at, PROOF_LASTS)", ""),
         (
             "a healthy member leaves only after a comparison",
             "leaving.member if can_answer and is_due else None",
@@ -66,7 +67,8 @@ ALL = (
             "{DataState.DAMAGED, DataState.SUPERSEDED}",
             "{DataState.DAMAGED}",
         ),
-        ("only a user chooses among disputed volumes", "verdict.state is DataState.DISPUTED", "False"),
+        ("only a user chooses among disputed volumes", "found in {DataState.DISPUTED, DataState.UNVERIFIED}", "False"),
+        ("a good majority beats any other volume", "max(good if majority else survey.logs,", "max(survey.logs,"),
         ("a volume below its minimum revision is outdated", "log.revision < minimum_revision(state, name)", "False"),
     ),
     *mutations(
@@ -102,11 +104,15 @@ ALL = (
     ),
     *mutations(
         "plan/rules/desired_members.py",
-        ("each claim is kept while the data is in doubt", "bool(hold(state, Operation.DELETE_CLAIM)) or ", ""),
+        (
+            "each claim is kept while the data is in doubt",
+            "    if hold(state, Operation.DELETE_CLAIM):",
+            "    if False:",
+        ),
         ("a volume from an earlier time is kept", "member in outdated(state) or member in state.saved_states", "False"),
         (
             "a claim is kept until a comparison",
-            "state.record.accepts_clients and may_have_data(state, member)",
+            "state.record.accepts_clients and may_have_data(state, name)",
             "False",
         ),
     ),

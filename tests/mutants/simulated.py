@@ -234,8 +234,8 @@ FAULTS = (
     Fault(
         "the worst log is restored",
         "plan/in_place/volumes.py",
-        "name, log = max(",
-        "name, log = min(",
+        "name = max(",
+        "name = min(",
         "restored from the volumes of two survivors, of which member 3 lags behind",
         "I9: acknowledged writes are lost",
     ),

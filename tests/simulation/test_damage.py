@@ -3,6 +3,7 @@
 import pytest
 
 from etcd_operator.resources.kinds import Kind
+from tests.simulation.scenario import NAMESPACE
 from tests.simulation.walk import truth
 from tests.simulation.walk.cluster import new_cluster
 
@@ -139,3 +140,31 @@ def test_a_rotation_says_that_it_waits_for_a_paused_restore_and_starts_when_that
     ]
     after(cluster, "cancel", "settle")
     assert "rotation" in cluster.world.status["certificates"]
+
+
+def test_a_proof_from_before_a_pause_deletes_no_claim():
+    cluster = after(new_cluster(maintenance="off"), ("replicas", 1))
+    cluster.until(lambda world: len(world.record.maintenance.hashes.compared) == len(world.members) == 2)
+    stays = next(n for n, name in enumerate(cluster.world.members) if name != cluster.world.record.removing.member)
+    after(cluster, ("pause", True), "settle", ("hours", 192), ("damage", stays), ("pause", False), "settle")
+    assert good_volumes(cluster)
+
+
+def test_a_repair_goes_on_when_the_node_of_a_good_member_is_lost():
+    cluster, damaged = with_known_damage()
+    good = next(number for number, name in enumerate(cluster.world.members) if name != damaged)
+    after(cluster, ("node off", good), ("maintenance", "on")).settle()
+    assert damaged not in cluster.world.members
+    assert not truth.damaged(cluster.world)
+    assert cluster.write()
+
+
+def test_a_restore_asks_before_it_takes_a_long_removed_volume_instead_of_a_damaged_one():
+    cluster = after(new_cluster(replicas=5, maintenance="no repair"), ("when scaled", "Retain"), ("replicas", 3))
+    after(cluster, "settle", ("write", 3), ("damage", "follower"), ("hours", 25), "settle")
+    good = {*cluster.world.members} - {*truth.damaged(cluster.world)}
+    after(cluster, ("delete cluster", "background"), "settle")
+    for name in good:
+        cluster.world.server.delete(Kind.CLAIM, NAMESPACE, name)
+    after(cluster, "create cluster", "settle", ("restore", "printed"), "settle")
+    assert "older than the damaged data" in restore_status(cluster)["message"]

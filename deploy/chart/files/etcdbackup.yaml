@@ -84,6 +84,7 @@ spec:
                 location: {type: string, description: "The bucket and the folder in it, such as s3://backups/eu"}
                 clusterUID: {type: string, description: "The UID of the EtcdCluster, which distinguishes clusters with the same name."}
                 clusterID: {type: string, description: "etcd's cluster ID, which a restore in place changes."}
+                afterRollback: {type: string, description: "The rollback of the cluster that a user had accepted when the backup began, if any."}
                 createdAt: {type: string, format: date-time, description: "When it was complete, by the store's clock"}
                 duration: {type: string, description: "How long saving took, such as 12s"}
                 size: {type: string, description: Size of the database.}

@@ -27,6 +27,7 @@ _LASTING = frozenset(
         "location",
         "clusterUID",
         "clusterID",
+        "afterRollback",
         "path",
         "createdAt",
         "duration",
@@ -54,6 +55,7 @@ def build_backup_status(observed: BackupObservation, plan: BackupPlan, blocked: 
     status: Json = {key: value for key, value in observed.status.items() if key in _LASTING}
     if plan.phase is BackupPhase.SAVING and cluster is not None and cluster.spec.backup is not None:
         status |= {"storeName": cluster.spec.backup.store_name, "clusterUID": cluster.meta.uid}
+        status |= {"afterRollback": cluster.record.accepted_rollback} if observed.job is None else {}
     status |= {"phase": str(phase), "message": message}
     if observed.job is not None:
         status |= {

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_operator.etcd.errors import hex_id
 from etcd_operator.plan.facts.credentials import bootstrap_disabled
-from etcd_operator.plan.facts.hashes import is_disputed, outvoted
+from etcd_operator.plan.facts.hashes import is_disputed, is_unverified, outvoted
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.rollback import behind
 from etcd_operator.resources.data_state import BY_HASH, DataState, Verdict, read_verdict
@@ -27,13 +28,30 @@ def verdicts(state: ClusterState) -> dict[str, Verdict]:
     """Return what is known against each claim, also those of earlier clusters. The others count as good copies."""
     claims = {**state.observed.kept_claims, **state.observed.claims}
     saved = {name: read_verdict(claim.meta.annotations) for name, claim in claims.items()}
-    own = (name for name in state.record.named if state.record.accepts_clients and may_have_data(state, name))
-    current = saved | {name: _verdict(state, name, saved[name]) for name in own}
-    return {name: verdict for name, verdict in current.items() if verdict is not None}
+    record, cluster_id = state.record, hex_id(state.record.cluster_id or 0)
+    for name, claim in state.observed.claims.items() if record.accepts_clients else ():
+        if name in record.all_members and may_have_data(state, name):
+            saved[name] = _of_member(state, name, saved[name])
+        elif claim.meta.labels.get(CLUSTER_ID) == cluster_id:
+            saved[name] = _of_former_member(state, name, saved[name])
+    return {name: verdict for name, verdict in saved.items() if verdict is not None}
 
 
-def _verdict(state: ClusterState, name: str, saved: Verdict | None) -> Verdict | None:
-    """Return what is known about a member. The saved verdict stands until the member shows that it has recovered."""
+def _of_former_member(state: ClusterState, name: str, saved: Verdict | None) -> Verdict | None:
+    """It may have left after the moment to which the others are rolled back, so it shares the fate of held members."""
+    record, before = state.record, None if saved is None else saved.state
+    if before in {*BY_HASH, DataState.SUPERSEDED}:
+        return saved
+    if (rollback := record.rolled_back) is not None and before is not DataState.OUTDATED:
+        return Verdict(DataState.MAY_BE_NEWER, rollback.found)
+    if name in record.superseded or (before is DataState.MAY_BE_NEWER and record.accepted_rollback):
+        return Verdict(DataState.SUPERSEDED)
+    is_left = name not in record.named and before in {None, DataState.MAY_BE_NEWER}
+    return Verdict(DataState.REMOVED) if is_left else saved
+
+
+def _of_member(state: ClusterState, name: str, saved: Verdict | None) -> Verdict | None:
+    """The saved verdict stands until the member shows that it has recovered."""
     record = state.record
     if name in outvoted(state):
         return Verdict(DataState.DAMAGED)
@@ -43,7 +61,7 @@ def _verdict(state: ClusterState, name: str, saved: Verdict | None) -> Verdict |
         return Verdict(DataState.SUPERSEDED)
     if name in record.voters and is_disputed(state):
         return Verdict(DataState.DISPUTED)
-    return _by_revision(state, name, saved) if name in record.all_members else saved
+    return _by_revision(state, name, saved)
 
 
 def _by_revision(state: ClusterState, name: str, saved: Verdict | None) -> Verdict | None:
@@ -54,5 +72,7 @@ def _by_revision(state: ClusterState, name: str, saved: Verdict | None) -> Verdi
         return (
             saved if saved is not None and saved.state is DataState.OUTDATED else Verdict(DataState.OUTDATED, revision)
         )
+    if name in state.record.voters and is_unverified(state, name):
+        return Verdict(DataState.UNVERIFIED)
     has_recovered = state.membership is not None and name in state.membership.serving
     return None if has_recovered else saved

@@ -62,6 +62,15 @@ def is_disputed(state: ClusterState) -> bool:
     return sum(not remaining.isdisjoint(group) for group in state.record.maintenance.hashes.groups) > 1
 
 
+def is_unverified(state: ClusterState, member: str) -> bool:
+    """Return whether etcd has found a difference, and no comparison since has shown on which side the member is."""
+    hashes = state.record.maintenance.hashes
+    if not (has_alarm(state) or hashes.unchecked) or any(member in group for group in hashes.groups):
+        return False
+    is_current = not hashes.failure and (hashes.during_alarm or not has_alarm(state))
+    return not (is_current and member in hashes.compared and len(hashes.compared) >= quorum(len(state.record.voters)))
+
+
 def is_suspect(state: ClusterState, member: str) -> bool:
     """Return whether clients must not reach the member: it was outvoted, or has failed etcd's check of its data.
 
@@ -79,9 +88,15 @@ def is_suspect(state: ClusterState, member: str) -> bool:
 def is_expendable(state: ClusterState, member: str, cause: RemovalCause) -> bool:
     """Return whether the member may be removed for this cause while the data is in doubt.
 
-    If the members are known to differ, one on a lost node may be the only one with the right data.
+    If the members are known to differ, one on a lost node may be the only one with the right data. But a repair
+    can't wait for it if another member with the right data serves.
     """
-    may_be_needed = Emergency.DATA_DIFFERS in emergencies(state) and member not in outvoted(state)
+    hashes, membership = state.record.maintenance.hashes, state.membership
+    right = {name for group in hashes.groups if hashes.damaged for name in group} - outvoted(state)
+    has_other_copy = membership is not None and not right.isdisjoint(membership.serving - {member})
+    may_be_needed = (
+        Emergency.DATA_DIFFERS in emergencies(state) and member not in outvoted(state) and not has_other_copy
+    )
     return cause is RemovalCause.DATA_LOST or (cause is RemovalCause.NODE_LOST and not may_be_needed)
 
 
@@ -131,14 +146,12 @@ def _advice(state: ClusterState, membership: Membership) -> str:
     hashes, identity = state.record.maintenance.hashes, state.identity
     restore = f"kubectl -n {identity.namespace} etcd restore {identity.name} --from-volumes --claim MEMBER"
     restore += " --accept-corrupt" * has_alarm(state)
-    if hashes.damaged:
-        return f"The operator is replacing {', '.join(hashes.damaged)}"
     if is_disputed(state):
         return (
             "No trusted majority has equal hashes, and a majority may have copied a damaged leader. Decide yourself "
             f"which data is right, and restore the cluster from that member: {restore}"
         )
-    if wrong := replaceable(state):
+    if wrong := hashes.damaged or replaceable(state):
         return _advice_for_minority(state, membership, wrong, restore)
     return _advice_without_result(state, membership)
 
@@ -147,6 +160,8 @@ def _advice_without_result(state: ClusterState, membership: Membership) -> str:
     hashes = state.record.maintenance.hashes
     if hashes.failure:
         return f"Their hashes can't be compared: {hashes.failure}"
+    if state.observed.cluster.reported.drops_fields:
+        return "To let the operator compare their hashes, apply the CRDs of its release"
     if absent := sorted(membership.voters.keys() - membership.serving):
         return f"The operator waits for {', '.join(absent)} to serve, so that it can compare all hashes"
     if has_alarm(state) and not hashes.groups and (hashes.during_alarm or membership.size == 1):
@@ -157,10 +172,18 @@ def _advice_without_result(state: ClusterState, membership: Membership) -> str:
 
 def _advice_for_minority(state: ClusterState, membership: Membership, wrong: tuple[str, ...], restore: str) -> str:
     """Deleting a claim is only advised if the other members are a quorum without it."""
-    names, why = ", ".join(wrong), why_not_repaired(state)
-    if why is None:
-        return f"The operator will replace {names}"
-    by_hand = f"To replace it yourself, delete the claim of {wrong[0]} and then its Pod"
-    if len(membership.remaining - {*wrong}) < quorum(membership.size):
-        by_hand = f"The other members are no quorum. To continue with the data of one of them, run: {restore}"
-    return f"The data of {names} is damaged, so it gets no clients. {why}. {by_hand}"
+    names, others = ", ".join(wrong), membership.remaining - {*wrong}
+    why = None if state.record.maintenance.hashes.damaged else why_not_repaired(state)
+    what = (
+        f"The operator is replacing {names}"
+        if why is None
+        else f"The data of {names} is damaged, so it gets no clients. {why}"
+    )
+    if len(others) < quorum(membership.size) and (absent := membership.voters.keys() - others - {*wrong}):
+        return (
+            f"{what}. Without {', '.join(sorted(absent))}, the other members are no quorum. Bring that back, or "
+            f"continue with the data of a member that isn't damaged: {restore}"
+        )
+    if why is None or len(others) < quorum(membership.size):
+        return what
+    return f"{what}. To replace it yourself, delete the claim of {wrong[0]} and then its Pod"

@@ -20,7 +20,7 @@ from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.credentials import unusable_cas
-from etcd_operator.plan.facts.hashes import is_disputed
+from etcd_operator.plan.facts.data_state import verdicts
 from etcd_operator.plan.facts.in_place import is_needless, last_revision, may_start
 from etcd_operator.plan.in_place.fence import abandoned, fence, fence_blocker, stop_unused
 from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, prepare
@@ -31,7 +31,7 @@ from etcd_operator.plan.rules.objects import set_claim_owner
 from etcd_operator.plan.rules.retired import label_old_claims
 from etcd_operator.record import InPlace, MembershipRecord, PendingCleanup, Replaced
 from etcd_operator.record.maintenance import Maintenance
-from etcd_operator.resources.data_state import DataState
+from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState
 from etcd_operator.resources.kinds import Kind
 
 if TYPE_CHECKING:
@@ -88,14 +88,16 @@ def _begin(state: ClusterState, restores: tuple[RestoreRequest, ...]) -> Plan | 
 def _dispute(state: ClusterState, request: RestoreRequest) -> Blocker | None:
     """Return that a user has to choose the volume, before any member stops for a restore that couldn't go on."""
     source = request.spec.source
-    if (
-        source.volumes is None
-        or not request.spec.uses_own_volumes
-        or source.volumes.claim_name
-        or not is_disputed(state)
-    ):
+    if source.volumes is None or not request.spec.uses_own_volumes or source.volumes.claim_name:
         return None
-    words = f"{DataState.DISPUTED.meaning}: choose a member, and {source.advice('volumes.claimName')}"
+    known = verdicts(state)
+    found = {
+        known[name].state if name in known else None for name in state.record.voters if name in state.observed.claims
+    }
+    undecided = found & {DataState.DISPUTED, DataState.UNVERIFIED}
+    if not undecided or not found <= ONLY_IF_NAMED:
+        return None
+    words = f"{min(filter(None, undecided)).meaning}: choose a member, and {source.advice('volumes.claimName')}"
     return Blocker("", BlockReason.NO_USABLE_VOLUME, words)
 
 

@@ -71,7 +71,9 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
     if not survey.logs:
         words = f"no volume has a usable log of cluster {hex_id(source.cluster_id)}{without or _no_claim(source)}"
         return _blocked(new, request, survey, words)
-    name, log = max(survey.logs.items(), key=lambda each: _rank(survey, each[0], voters))
+    # Any other volume may have the history of a higher term that was rolled back.
+    name = max(good if majority else survey.logs, key=lambda each: _rank(survey, each, voters))
+    log = survey.logs[name]
     if source.claim_name is None and (why := _why_user_chooses(survey, name, voters)):
         return _blocked(new, request, survey, f"{name} has the best log, but {why}{without}")
     restore = Restore(
@@ -82,7 +84,7 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
         size=log.database_bytes,
         revision=log.revision,
         new_revision=new_revision(new, log.revision),
-        volume=SourceVolume(name, log.term, log.index, log.data_bytes, majority and name not in survey.verdicts),
+        volume=SourceVolume(name, log.term, log.index, log.data_bytes, majority),
         source_cluster_id=hex_id(source.cluster_id),
     )
     words = f"{name} has the best log of {len(survey.logs)}, up to term {log.term} and index {log.index}{without}"
@@ -104,7 +106,7 @@ def _rank(survey: _Survey, name: str, voters: tuple[str, ...]) -> tuple[bool, in
     """
     log, verdict = survey.logs[name], survey.verdicts.get(name)
     old = max((each.revision for each in survey.verdicts.values()), default=0)
-    if verdict is None:
+    if verdict is None or verdict.state is DataState.REMOVED:
         is_preferred = name in voters or log.revision >= old
     else:
         is_preferred = verdict.state is not DataState.OUTDATED and log.revision > old
@@ -115,10 +117,10 @@ def _rank(survey: _Survey, name: str, voters: tuple[str, ...]) -> tuple[bool, in
 
 def _why_user_chooses(survey: _Survey, best: str, voters: tuple[str, ...]) -> str:
     """Return why the operator can't know that `best` is what a user wants; empty if it is."""
-    verdict = survey.verdicts.get(best)
-    if verdict is not None and verdict.state is DataState.DISPUTED:
-        return verdict.state.meaning
-    is_old = (verdict is not None and verdict.state is DataState.OUTDATED) or bool(voters and best not in voters)
+    found = survey.verdicts[best].state if best in survey.verdicts else None
+    if found in {DataState.DISPUTED, DataState.UNVERIFIED}:
+        return found.meaning
+    is_old = found in {DataState.OUTDATED, DataState.REMOVED} or bool(voters and best not in voters)
     return "it is older than the damaged data" if is_old and survey.has(DataState.DAMAGED) else ""
 
 

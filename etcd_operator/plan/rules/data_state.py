@@ -6,7 +6,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
+from etcd_operator.plan.facts.comparisons import PROOF_LASTS
 from etcd_operator.plan.facts.data_state import may_have_data, verdicts
+from etcd_operator.plan.facts.window import is_recent
 from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Delete, Patch, Plan, save
 from etcd_operator.resources.data_state import read_verdict, verdict_annotations
@@ -19,14 +21,17 @@ if TYPE_CHECKING:
 
 
 def keep_claims(state: ClusterState) -> Plan | None:
-    """Record that the claims of removed members stay, if they are held or an emergency forbids their deletion.
+    """Record that the claims of removed members stay: in an emergency, if they are held, or if their proof is old.
 
-    The emergency may end with the wrong data, so they aren't deleted afterwards either.
+    An emergency may end with the wrong data, so they aren't deleted afterwards either.
     """
-    record = state.record
+    record, hashes = state.record, state.record.maintenance.hashes
     doomed = [each.member for each in record.pending_cleanup if not each.retain_volume]
     is_held = bool(doomed) and hold(state, Operation.DELETE_CLAIM) is not None
-    kept = [name for name in doomed if name in record.held or (is_held and may_have_data(state, name))]
+    expired = () if is_recent(state, hashes.agreed_at, PROOF_LASTS) else hashes.compared
+    kept = [
+        name for name in doomed if name in record.held or ((is_held or name in expired) and may_have_data(state, name))
+    ]
     if not kept:
         return None
     cleanup = tuple(

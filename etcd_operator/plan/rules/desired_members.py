@@ -14,6 +14,7 @@ from etcd_operator.api.cluster import WhenScaled
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import may_remove_dead
 from etcd_operator.observation import Cause, Unknown
+from etcd_operator.plan.facts.comparisons import is_proven_redundant
 from etcd_operator.plan.facts.credentials import bootstrap_disabled
 from etcd_operator.plan.facts.data_state import may_have_data
 from etcd_operator.plan.facts.hashes import is_expendable
@@ -48,9 +49,8 @@ def sync_membership(state: ClusterState) -> Plan | None:
     dropped = tuple(name for name in record.joining if name not in membership.entries and _has_started(state, name))
     if not (votes or removed or dropped):
         return None
-    may_be_needed = bool(hold(state, Operation.DELETE_CLAIM)) or bool(record.removing and record.removing.retain_volume)
-    keep = state.spec.storage.when_scaled is WhenScaled.RETAIN or may_be_needed
     ours = record.removing.member if record.removing is not None else None
+    keep = record.removing is None or _keeps_claim(state, record.removing)
     settled = replace(
         record,
         voters=(*(name for name in record.voters if name not in removed), *votes),
@@ -62,10 +62,27 @@ def sync_membership(state: ClusterState) -> Plan | None:
             *(PendingCleanup(name, retain_volume=True) for name in dropped),
         ),
     )
+    if ours in removed and not is_proven_redundant(state, ours):
+        # A member that is still listed as compared would lose its claim only while that comparison is recent.
+        compared = tuple(name for name in record.maintenance.hashes.compared if name != ours)
+        hashes = replace(record.maintenance.hashes, compared=compared)
+        settled = replace(settled, maintenance=replace(record.maintenance, hashes=hashes))
     words = [f"{name} is now a voter" for name in votes] + [
         f"{name} is no longer in etcd's member list" for name in (*removed, *dropped)
     ]
     return save(Action.SYNC_MEMBERSHIP, "; ".join(words), settled)
+
+
+def _keeps_claim(state: ClusterState, removal: Removal) -> bool:
+    """Return whether the claim stays. Deleting it takes the loss of the member, or proof that others have its data."""
+    if state.spec.storage.when_scaled is WhenScaled.RETAIN or removal.retain_volume:
+        return True
+    if hold(state, Operation.DELETE_CLAIM):
+        return True
+    name = removal.member
+    if removal.cause in {RemovalCause.DATA_LOST, RemovalCause.NODE_LOST} or _is_lost(state, name):
+        return False
+    return state.record.accepts_clients and may_have_data(state, name) and not is_proven_redundant(state, name)
 
 
 def _removed_from_etcd(state: ClusterState, membership: Membership, member: str) -> bool:
@@ -133,16 +150,15 @@ def _lost_members(state: ClusterState, membership: Membership) -> Iterator[Remov
 
 
 def _may_be_needed(state: ClusterState, member: str) -> bool:
-    """Return whether the member's claim is kept, unless a comparison shows that the others have the same data.
+    """Return whether something is known against the member's data, or it is one of the last two trusted members.
 
-    The claim of a lost member can't be compared. It is kept if the member was one of the last two that were trusted.
+    The claim of a member on a lost node can't be compared, and the other members may be copies of a damaged one.
     """
     lost, trusted = loss(state, member), {*state.record.maintenance.hashes.trusted} & {*state.record.voters}
     if member in outdated(state) or member in state.saved_states:
         return True
-    if lost is None or not lost.due(state.observed.at):
-        return state.record.accepts_clients and may_have_data(state, member)
-    return lost.cause is RemovalCause.NODE_LOST and member in trusted and len(trusted - {member}) <= 1
+    is_away = lost is not None and lost.cause is RemovalCause.NODE_LOST
+    return is_away and member in trusted and len(trusted - {member}) <= 1
 
 
 def _is_new_replacement(state: ClusterState, membership: Membership, member: str) -> bool:

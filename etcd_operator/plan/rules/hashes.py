@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import quorum
-from etcd_operator.plan.facts.comparisons import unproven_removal
+from etcd_operator.plan.facts.comparisons import can_compare, unproven_removal
 from etcd_operator.plan.facts.hashes import (
     allows_repair,
     has_alarm,
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 def record_hashes(state: ClusterState) -> Plan | None:
     """Record the result of a comparison, and what follows from it. No change of the spec erases a difference."""
     before, membership = state.record.maintenance.hashes, state.membership
+    if not can_compare(state):
+        return None
     if plan := _record_members(state):
         return plan
     if membership is None:
@@ -53,7 +55,7 @@ def _record_members(state: ClusterState) -> Plan | None:
     record, before, pods = state.record, state.record.maintenance.hashes, state.observed.pods
     failing = {name for name in record.voters if name in pods and pods[name].fails_initial_check}
     unchecked = tuple(name for name in record.voters if name in failing or name in before.unchecked)
-    compared = tuple(name for name in before.compared if name not in failing - {*before.unchecked})
+    compared = () if failing - {*before.unchecked} else before.compared
     trusted = tuple(name for name in before.trusted if name not in state.observed.findings.lagging)
     why = f"{', '.join(unchecked)} starts without etcd's check of its data, and the operator compares the hashes"
     changed = replace(before, unchecked=unchecked, compared=compared, trusted=trusted)
@@ -79,10 +81,7 @@ def _result(state: ClusterState, membership: Membership, comparison: Comparison)
     if not {*compared} >= membership.voters.keys():
         return _saving(state, agreed, why)
     agreed = replace(agreed, groups=(), agreed_at=now(state), trusted=compared)
-    plan, leaving = _saving(state, agreed, why, cleared=compared), state.record.removing
-    if plan is None or leaving is None or not unproven_removal(state, membership):
-        return plan
-    return replace(plan, record=replace(plan.record, removing=replace(leaving, retain_volume=False)))
+    return _saving(state, agreed, why, cleared=compared)
 
 
 def _alone(state: ClusterState, membership: Membership) -> Plan | None:

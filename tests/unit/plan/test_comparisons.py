@@ -1,6 +1,7 @@
 """The claim of a member that leaves is deleted only if the members that stay were shown to have the same data."""
 
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 
@@ -8,7 +9,17 @@ from etcd_operator.observation.findings import Comparison
 from etcd_operator.record import PendingCleanup, Removal, RemovalCause
 from etcd_operator.record.maintenance import HashCheck
 from etcd_operator.status.warnings import warnings
-from tests.builders import a_claim, a_member, having, listing, not_responding, not_serving_clients, with_record
+from tests.builders import (
+    NOW,
+    a_claim,
+    a_member,
+    having,
+    listing,
+    not_responding,
+    not_serving_clients,
+    with_record,
+    with_status,
+)
 from tests.unit.plan.decide import decide, steps_of, with_state
 from tests.unit.plan.maintained import AGREED, CALM, A, B, C, D, changed, found, recorded
 
@@ -16,6 +27,9 @@ SHRINKING = {
     "with maintenance": changed(CALM, replicas=1),
     "without maintenance": recorded(changed(CALM, replicas=1, maintenance=None), hashes=HashCheck()),
 }
+
+
+KEPT = (PendingCleanup(B, retain_volume=True),)
 
 
 def after(observed):
@@ -51,13 +65,35 @@ def test_the_claim_is_deleted_if_all_voters_agree(chosen):
 
 
 def test_an_agreement_without_a_member_that_stays_proves_nothing(chosen):
-    assert with_result(chosen, ((A, B),)).cluster.record.removing.retain_volume
+    assert cleanup_after_removal(with_result(chosen, ((A, B),))) == KEPT
+
+
+def test_a_removal_that_an_earlier_release_has_saved_is_no_proof():
+    saved = with_record(SHRINKING["without maintenance"], removing=Removal(B, RemovalCause.SCALE_DOWN, ""))
+    assert steps_of(decide(saved)) == {"compare all"}
+    assert cleanup_after_removal(saved) == KEPT
+
+
+def test_the_claim_is_kept_without_a_comparison_if_the_crd_would_drop_its_result(chosen):
+    outdated = with_status(chosen, {"plan": {}})
+    assert steps_of(decide(outdated)) == {f"patch Pod {B}"}
+    assert cleanup_after_removal(outdated) == KEPT
+
+
+@pytest.mark.parametrize("days", [8, -1])
+def test_a_proof_expires(chosen, days):
+    agreed = with_result(chosen, ((A, B, C),))
+    later = replace(agreed, at=NOW + timedelta(days=days))
+    assert "compare all" in steps_of(decide(later))
+    assert cleanup_after_removal(later) == KEPT
+    removed = after(listing(not_responding(agreed, B), a_member(A), a_member(C)))
+    assert decide(replace(removed, at=later.at)).record.pending_cleanup == KEPT
 
 
 def test_the_member_leaves_and_its_claim_is_kept_if_the_comparison_fails(chosen):
     failed = with_result(chosen, failure="compacted")
     assert steps_of(decide(failed)) == {f"patch Pod {B}"}
-    assert cleanup_after_removal(failed) == (PendingCleanup(B, retain_volume=True),)
+    assert cleanup_after_removal(failed) == KEPT
 
 
 def test_no_good_member_leaves_if_the_hashes_differ(chosen):
@@ -70,8 +106,7 @@ def test_an_earlier_failure_does_not_excuse_the_comparison():
 
 
 def test_the_claim_of_a_member_that_is_only_down_is_kept():
-    removal = decide(not_responding(SHRINKING["without maintenance"], C)).record.removing
-    assert replace(removal, message="") == Removal(C, RemovalCause.SCALE_DOWN, "", retain_volume=True)
+    assert cleanup_after_removal(after(not_responding(SHRINKING["without maintenance"], B))) == KEPT
 
 
 def test_a_pending_deletion_is_called_off_when_the_members_differ():

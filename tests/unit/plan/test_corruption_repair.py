@@ -82,7 +82,7 @@ def without_traffic(observed, name):
     ],
 )
 def test_hashes_are_compared_when_due(observed, compares):
-    assert [type(step) for step in decide(observed).steps] == [CompareHashes] * compares
+    assert [type(step) for step in decide(with_saved_states(observed)).steps] == [CompareHashes] * compares
 
 
 def test_members_become_trusted_only_if_all_voters_agree():

@@ -14,6 +14,7 @@ from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Cause, Problem, Unknown
 from etcd_operator.plan.rules.desired_members import select_members, sync_membership
 from etcd_operator.record import MembershipRecord, PendingCleanup, Removal, RemovalCause
+from etcd_operator.record.maintenance import HashCheck, Maintenance
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from tests.builders import (
@@ -100,7 +101,8 @@ def test_a_joining_member_that_votes_is_recorded_as_a_voter() -> None:
 def test_a_scaled_down_members_claim_is_retained_only_if_the_spec_says_so(*, keep: bool) -> None:
     observed = with_spec(STABLE, storage={"whenScaled": "Retain" if keep else "Delete"})
     observed = with_removal(listing(observed, *LISTED[:2]), C, RemovalCause.SCALE_DOWN)
-    record = record_after_sync(observed)
+    agreed = HashCheck(tried_at=NOW, agreed_at=NOW, compared=(A, B, C))
+    record = record_after_sync(with_record(observed, maintenance=Maintenance(hashes=agreed)))
     assert (record.voters, record.removing) == ((A, B), None)
     assert record.pending_cleanup == (PendingCleanup(C, retain_volume=keep),)
 
@@ -169,9 +171,7 @@ def test_a_cluster_of_the_requested_size_keeps_its_members() -> None:
 def test_a_scale_down_selects_one_member_at_a_time_and_not_the_leader() -> None:
     plan = select_members(cluster_state(with_spec(FIVE, replicas=1)))
     assert plan is not None
-    assert plan.record.removing == Removal(
-        B, RemovalCause.SCALE_DOWN, "spec.replicas is 1, and there are 5 members", retain_volume=True
-    )
+    assert plan.record.removing == Removal(B, RemovalCause.SCALE_DOWN, "spec.replicas is 1, and there are 5 members")
     assert plan.record.voters == MEMBERS[:5]
     assert plan.message == f"{B} will be removed: spec.replicas is 1, and there are 5 members"
 
@@ -186,7 +186,7 @@ def test_no_other_member_is_selected_while_one_is_being_removed() -> None:
 def test_no_healthy_member_is_selected_if_the_quorum_would_be_lost_without_it(down: tuple[str, str]) -> None:
     three = with_spec(not_responding(an_observation(Stage.STABLE), C), replicas=1)
     assert record_after_selection(three).removing == Removal(
-        C, RemovalCause.SCALE_DOWN, "spec.replicas is 1, and there are 3 members", retain_volume=True
+        C, RemovalCause.SCALE_DOWN, "spec.replicas is 1, and there are 3 members"
     )
     five = with_spec(not_responding(FIVE, *down, E), replicas=3)
     assert record_after_selection(five).removing is None
@@ -482,7 +482,7 @@ def test_an_unmanaged_member_is_not_taken_for_a_removed_one() -> None:
 def test_a_scale_down_removes_the_unhealthy_member_instead_of_the_selected_one() -> None:
     observed = with_spec(with_removal(not_responding(FIVE, C), B, RemovalCause.SCALE_DOWN), replicas=3)
     assert record_after_selection(observed).removing == Removal(
-        C, RemovalCause.SCALE_DOWN, "spec.replicas is 3, and there are 5 members", retain_volume=True
+        C, RemovalCause.SCALE_DOWN, "spec.replicas is 3, and there are 5 members"
     )
 
 

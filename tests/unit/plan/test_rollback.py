@@ -9,6 +9,7 @@ import yaml
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.times import timestamp
 from etcd_operator.observation import KnownRevision
+from etcd_operator.plan.facts.data_state import verdicts
 from etcd_operator.plan.unsaved import repair
 from etcd_operator.record import PendingCleanup, Rollback, read_record, record_status
 from etcd_operator.resources.kinds import Kind
@@ -181,7 +182,7 @@ def test_there_is_no_restore_from_volumes_if_all_are_old():
     ids=["an old member list", "fewer replicas", "a backup that is due", "the claim of a removed member"],
 )
 def test_nothing_is_decided_from_the_old_data(observed):
-    decision = decide(observed)
+    decision = decide(with_saved_states(observed))
     assert (decision.record, decision.steps) == (observed.cluster.record, ())
 
 
@@ -260,3 +261,9 @@ def test_the_write_that_accepts_a_rollback_drops_the_last_known_revision():
     silent = with_status(not_responding(contained()), saved)
     assert "lastKnownRevision" in status_of(silent)
     assert "lastKnownRevision" not in status_of(annotated(silent, timestamp(SINCE)))
+
+
+def test_the_claim_of_a_former_member_is_given_up_together_with_the_lost_writes():
+    marked = with_saved_states(having(contained(), a_claim(D)))
+    assert verdicts(cluster_state(marked))[D].state == "MayBeNewer"
+    assert verdicts(cluster_state(with_record(marked, rollback=ACCEPTED)))[D].state == "Superseded"

@@ -287,3 +287,14 @@ def test_while_the_members_differ_the_user_chooses_a_volume_before_any_member_st
 def test_a_quorum_does_not_make_a_restore_from_a_removed_members_claim_needless(claim, phase):
     request = a_request({"volumes": {"clusterID": ID, "claimName": claim}})
     assert phase_of(decide(replace(SERVING, restores=(request,)))) == phase
+
+
+def test_a_majority_of_good_voters_beats_the_higher_term_of_a_former_member():
+    former = with_saved_states(having(FENCED, a_claim("orders-kept")))
+    assert source_of(inspected(former, reports={"orders-kept": log(9, 9), A: log(2, 90), B: log(2, 80)})) == (A, True)
+
+
+def test_no_volume_counts_as_good_while_a_difference_is_unexplained():
+    hashes = HashCheck(unchecked=(C,), failure="no answer")
+    in_doubt = with_saved_states(with_record(FENCED, maintenance=Maintenance(hashes=hashes)))
+    assert source_of(inspected(in_doubt, reports={A: log(2, 9), B: log(2, 8), C: log(2, 7)})) is None

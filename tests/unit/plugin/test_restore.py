@@ -158,12 +158,18 @@ def test_an_undo_from_one_claim_may_also_lose_earlier_writes():
     assert f"earlier writes that {FIRST} lacks" in restore_sources.undo(kube, a_health(found), FIRST).lost
 
 
-@pytest.mark.parametrize(("accepted", "lost"), [(None, None), ("09:00", None), ("07:00", 10)])
-def test_revisions_are_not_compared_across_a_rollback(accepted, lost):
-    found = objects()
-    rollback = {"expectedRevision": 900} | ({"acceptedAt": f"2026-12-26T{accepted}:00Z"} if accepted else {})
+@pytest.mark.parametrize(("accepted", "after", "lost"), [(False, "", None), (True, "", None), (True, "then", 10)])
+def test_revisions_are_not_compared_across_a_rollback(accepted, after, lost):
+    found, backup = objects(), a_backup("morning", "08:00", 40)
+    rollback = {"expectedRevision": 900, "since": "then"} | ({"acceptedAt": "2026-12-26T07:00:00Z"} if accepted else {})
     found["EtcdCluster"]["status"]["membership"]["rollback"] = rollback
-    assert backups.revisions_lost(a_health(found), a_backup("morning", "08:00", 40)) == lost
+    backup["status"]["afterRollback"] = after
+    assert backups.revisions_lost(a_health(found), backup) == lost
+
+
+def test_the_newest_backup_is_the_one_with_the_highest_revision_whatever_the_clock_said():
+    older, newer = a_backup("older", "09:00", 30), a_backup("newer", "08:00", 40)
+    assert backups.usable(objects()["EtcdCluster"], [newer, older]) == [older, newer]
 
 
 def test_the_command_that_continues_a_paused_restore_comes_with_its_loss(capsys, monkeypatch):

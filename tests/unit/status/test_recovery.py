@@ -1,12 +1,16 @@
 """Without a quorum, the status says what survives, the ways out, and what to apply."""
 
 from dataclasses import replace
+from datetime import timedelta
 
 import yaml
 
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.restore import RestoreSpec
+from etcd_operator.api.times import timestamp
 from etcd_operator.observation import Unknown
+from etcd_operator.record import Rollback
+from etcd_operator.resources.kinds import Kind
 from tests.builders import (
     CLUSTER_ID,
     NOW,
@@ -16,7 +20,10 @@ from tests.builders import (
     losing,
     not_responding,
     reporting,
+    with_record,
+    without,
 )
+from tests.unit.plan.decide import with_state
 from tests.unit.plan.in_place import (
     ID,
     SELECTED,
@@ -91,3 +98,17 @@ def test_claims_that_are_being_deleted_with_their_pods_count_as_lost():
 def test_there_is_no_plan_with_a_quorum_or_during_a_restore():
     assert "recovery" not in status_of(SERVING)
     assert "recovery" not in status_of(in_phase(without_quorum(), "Preparing", SELECTED))
+
+
+def test_after_an_accepted_rollback_the_backup_of_the_current_history_is_offered_whatever_the_clocks_say():
+    rollback = Rollback(900, C, 500, NOW, accepted_at=NOW + timedelta(hours=3))
+    backups = a_good_backup("abandoned", 800), a_good_backup("current", 600, after_rollback=timestamp(NOW))
+    recovery = status_of(with_record(without_quorum(*backups), rollback=rollback))["recovery"]
+    assert spec_of(recovery["fromBackup"]).source.path.endswith("/current")
+
+
+def test_a_damaged_volume_is_named_but_neither_counted_nor_chosen():
+    recovery = status_of(with_state(without(without_quorum(), Kind.CLAIM, B), A, "Damaged"))["recovery"]
+    assert "differs from the data of the trusted majority" in recovery["plan"]
+    assert "nothing is lost" not in recovery["plan"]
+    assert f"# claimName: {A}" in recovery["fromVolumes"]
