@@ -199,7 +199,7 @@ NO_QUORUM = (
 WHILE_DOWN = (
     Scenario(
         "5 to 3 while two nodes are off",
-        outcomes.healthy(3),
+        outcomes.healthy(3, kept=2),
         spec({**_REPLACE_SOON, "replicas": 5}),
         (
             *(
@@ -234,7 +234,7 @@ WHILE_DOWN = (
     *(
         Scenario(
             f"{size} to {wanted} while a node is permanently off",
-            outcomes.healthy(wanted),
+            outcomes.healthy(wanted, kept=1),
             spec({**_REPLACE_SOON, "replicas": size}),
             (events.on_node_of(0, "is off", Nodes.power_off, when=triggers.receives_traffic(size)), resized(wanted)),
             disturbed_after=2,

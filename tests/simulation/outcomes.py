@@ -12,6 +12,7 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.etcd.versions import NEWEST, READS_NONE_OF_3_5, parse_version
 from etcd_operator.observe.parse import SELECTED_NODE
+from etcd_operator.record import read_record
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from etcd_operator.resources.ownership import CLUSTER_UID, KEPT_CA, SERVING, TRUE
@@ -37,8 +38,8 @@ def healthy(members: int, *, kept: int | None = 0, version_rejected: bool = Fals
     """Return a check: all members serve as specified, no stray objects exist, and the operator has nothing left to do.
 
     `kept` is the number of claims that removed members have left behind. None stands for the claims of members that a
-    user has removed. With `version_rejected`, etcd can't change to the requested version: members still run the
-    previous one, and the status gives the reason.
+    user has removed, or that left without a comparison of their hashes. With `version_rejected`, etcd can't change to
+    the requested version: members still run the previous one, and the status gives the reason.
     """
 
     def end(world: World) -> None:
@@ -344,6 +345,16 @@ def same_pods(world: World) -> None:
     require(world, born == {f"pod-{member}-1" for member in world.members}, f"Pods were recreated: {sorted(born)}")
 
 
+def _left_without_comparison(world: World) -> set[str]:
+    """Return the members that weren't lost, and whose hash wasn't among the compared ones when they left."""
+    leaving, compared = set(), set()
+    for record in map(read_record, world.statuses):
+        if record.removing is not None and record.removing.cause in {"ScaleDown", "VolumeChange"}:
+            leaving.add(record.removing.member)
+        compared |= {each.member for each in record.pending_cleanup} & {*record.maintenance.hashes.compared}
+    return leaving - compared
+
+
 def _in_order(world: World, *, members: int, plan: str, kept: int | None = 0) -> None:
     """Require what holds for every bootstrapped cluster when the operator has nothing left to do, or is blocked."""
     found = world.status.get("plan", {})
@@ -357,7 +368,7 @@ def _in_order(world: World, *, members: int, plan: str, kept: int | None = 0) ->
         stray = sorted(_members_of(world, kind) - set(world.members))
         require(world, not stray, f"stray objects of kind {kind.value.kind}: {stray}")
     claims = _members_of(world, Kind.CLAIM) - {*world.members, *world.lineage.attempts}
-    removed = world.history.removed_by_user
+    removed = world.history.removed_by_user | _left_without_comparison(world)
     right = claims <= removed if kept is None else kept in (ANY, len(claims))
     require(world, right, f"the claims of {sorted(claims)} are kept, expected {kept or sorted(removed)}")
     budget = world.server.get(Kind.BUDGET, NAMESPACE, NAME)["spec"]
