@@ -11,7 +11,7 @@ from tests.simulation.walk.histories import History, draw
 from tests.simulation.walk.runner import run, run_seeds
 from tests.simulation.walk.shrink import shrink
 
-SEEDS = range(180)
+SEEDS = range(240)
 
 
 @pytest.fixture(scope="module")
