@@ -1,25 +1,35 @@
-"""The operator takes over the clusters of each release, also during a resize, and restarts no member."""
+"""The operator takes over the clusters of each release, continues work that is under way, and restarts no member."""
 
 import os
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 
 import pytest
 
 from deploy.render import NAMESPACE, definitions
 from e2e.support.admission import Policy
+from e2e.support.backups import back_up
 from e2e.support.clusters import EtcdCluster
-from e2e.support.guarantees import wait_for_writes
+from e2e.support.guarantees import quorum_always_runs, wait_for_writes, writing
 from e2e.support.invariants import has_exactly
 from e2e.support.kube import Kind
+from e2e.support.maintenance import MI, compact_all, defragmented, fill, last_round, request_defragmentation
 from e2e.support.operator import PREVIOUS_IMAGE
+from e2e.support.restores import EtcdRestore, destroy_volumes
 from e2e.support.rotation import awaits_confirmation, complete_rotation, request_rotation
 from e2e.support.service import service
+from e2e.support.store import Store
+from e2e.support.users import EtcdUser
 from e2e.support.waiting import eventually
 from e2e.support.watch import Watch
 from e2e.support.writer import Writer
 from tests.releases.release import FORMAT_1, RELEASES
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
+
+WITH_LONG_WORK = [each for each in RELEASES if "EtcdRestore/v1alpha1" in each.read("interface.json")["schemas"]]
+"""The releases that restore in place, rotate CAs and defragment."""
+
+KEYS = [f"order-{number}" for number in range(10)]
 
 WRITE_TIMEOUT = 30.0
 """Seconds. A write must fail because of the upgrade, not because the machine is busy."""
@@ -103,6 +113,153 @@ def test_the_clusters_of_a_release_continue_after_the_upgrade(operator, release,
     _has_the_names_of(release, growing)
     _new_pods_have_the_settings_of_the_manifest(shrinking)
     _rotates_the_cas_of_the_release(stable, writers["stable"].acknowledged)
+
+
+@pytest.mark.serial
+@pytest.mark.parametrize("release", WITH_LONG_WORK, ids=str)
+def test_restores_a_rotation_and_a_defragmentation_continue_after_the_upgrade(operator, release, checkout, namespaces):
+    """The four clusters share one upgrade. Each piece of work is held in its middle until the new operator leads."""
+    version = release.manifest()["spec"]["version"]
+    operator.cluster.have_etcd(version)
+    with ExitStack() as stack:
+        restoring, recovering, rotating, defragmenting = clusters = [
+            EtcdCluster(operator.kube, stack.enter_context(namespaces.new(word)))
+            for word in ("restoring", "recovering", "rotating", "defragmenting")
+        ]
+        with ExitStack() as work:
+            with operator.replaced_by(checkout):
+                restoring.apply(version=version, replicas=1, backup={"storeName": "prod"})
+                recovering.apply(version=version)
+                rotating.apply(version=version)
+                defragmenting.apply(version=version, auth={"enabled": True})
+                Store(operator.kube, restoring.namespace).start(operator.cluster)
+                work.enter_context(_in_a_restore_of_a_backup(restoring.becomes_healthy()))
+                work.enter_context(_in_a_restore_from_a_volume(recovering.becomes_healthy()))
+                work.enter_context(_in_a_rotation(rotating.becomes_healthy()))
+                work.enter_context(_in_a_defragmentation(defragmenting.becomes_healthy()))
+                before = [_running_members(cluster) for cluster in clusters]
+                assert _leading_image(operator) == PREVIOUS_IMAGE
+            assert _leading_image(operator) != PREVIOUS_IMAGE
+            for cluster in clusters:
+                cluster.change(recovery={"replaceAfter": "7m"})
+                eventually(lambda cluster=cluster: _is_reconciled(cluster))
+            assert [_running_members(cluster) for cluster in clusters] == before
+
+
+@contextmanager
+def _in_a_restore_of_a_backup(cluster):
+    """During the block, the backup is on a new volume and the old member still serves. Then the restore completes."""
+    _write_keys(cluster)
+    path = back_up(cluster, "first", restoreTest=False)["path"]
+    old_id, (old_member,) = cluster.status()["clusterID"], cluster.members()
+    restore = EtcdRestore(cluster, "go-back").apply(backup={"storeName": "prod", "path": path}, paused=True)
+    restore.reports(progress="paused", phase="Preparing")
+    yield
+    restore.change(paused=False)
+    assert restore.completes()["clusterID"] != old_id
+    _has_the_keys(cluster)
+    assert "deletionTimestamp" not in cluster.claim(old_member)["metadata"]
+
+
+@contextmanager
+def _in_a_restore_from_a_volume(cluster):
+    """During the block, the first new member runs and a quota keeps the others out. Then the restore completes."""
+    _write_keys(cluster)
+    survivor, *lost = cluster.members()
+    destroy_volumes(cluster, *lost)
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "claims"}}
+    cluster.kube.apply(quota | {"spec": {"hard": {"persistentvolumeclaims": "2"}}}, namespace=cluster.namespace)
+    restore = EtcdRestore.proposed(cluster)
+    restore.reports("exceeded quota", phase="Starting")
+    eventually(lambda: cluster.status()["leader"])
+    first = _running_members(cluster)
+    yield
+    cluster.kube.delete(Kind.QUOTA, cluster.namespace, "claims")
+    assert restore.completes()["source"]["claimName"] == survivor
+    assert first.items() < _running_members(cluster).items()
+    _has_the_keys(cluster)
+
+
+@contextmanager
+def _in_a_rotation(cluster):
+    """During the block, only some members have restarted to trust the new CAs. Then the rotation completes."""
+    members, old = cluster.identities(), service(cluster)[cluster.name].tls.ca
+    with writing(cluster) as written:
+        with _before_the_last_restart(cluster, lambda: request_rotation(cluster, "1")) as restarted:
+            assert cluster.status()["certificates"]["rotation"]["stage"] == "TrustingBoth"
+            yield
+        rotation = awaits_confirmation(cluster)
+        assert restarted.items() < _running(cluster).items()
+    with quorum_always_runs(cluster):
+        complete_rotation(cluster, rotation)
+        assert cluster.becomes_healthy().identities() == members
+    assert old not in service(cluster)[cluster.name].tls.ca
+    with cluster.etcd() as etcd:
+        assert etcd.missing(written.acknowledged) == []
+
+
+@contextmanager
+def _in_a_defragmentation(cluster):
+    """During the block, only some members are defragmented. Then the round finishes. An EtcdUser writes all along."""
+    user = EtcdUser(cluster, "app").apply(permissions=[{"prefix": "write-", "access": "ReadWrite"}]).becomes()
+    credentials = user.secret()
+    fill(cluster, keys=1, writes=20)
+    compact_all(cluster)
+    with writing(cluster, user.endpoints()):
+        with _before_the_last_restart(cluster, lambda: request_defragmentation(cluster)) as restarted:
+            begun = last_round(cluster)
+            assert "finishedAt" not in begun
+            yield
+        finished = defragmented(cluster)
+    assert finished["startedAt"] == begun["startedAt"]
+    assert finished["freedBytes"] > begun["freedBytes"] > 0
+    with cluster.etcd() as etcd:
+        assert max(status.db_size for status in etcd.statuses().values()) < 10 * MI, "`fill` has written 10 MiB"
+    assert restarted.items() < _running(cluster).items()
+    assert user.becomes().secret() == credentials
+
+
+@contextmanager
+def _before_the_last_restart(cluster, start):
+    """Start work that restarts the leader last, and forbid that during the block. Yield the Pods that are new."""
+    kube, namespace, leader, before = cluster.kube, cluster.namespace, cluster.status()["leader"], _running(cluster)
+    with Policy(
+        kube,
+        namespace,
+        rule={"operations": ["DELETE"], "resources": ["pods"], "resourceNames": [leader]},
+        message="this Pod must stay",
+        attempt=lambda: kube.kubectl(f"--namespace={namespace}", "delete", "pod", leader, "--dry-run=server"),
+    ):
+        start()
+        cluster.becomes_blocked("RejectedByKubernetes", "this Pod must stay")
+        restarted = dict(_running(cluster).items() - before.items())
+        assert restarted
+        yield restarted
+
+
+def _write_keys(cluster):
+    """Write KEYS, and wait until every member has them."""
+    with cluster.etcd() as etcd:
+        for key in KEYS:
+            etcd.put(key, key)
+        for member in cluster.members():
+            assert etcd.get(KEYS[-1], member=member) == KEYS[-1]
+
+
+def _has_the_keys(cluster):
+    with cluster.etcd() as etcd:
+        assert etcd.missing(KEYS) == []
+
+
+def _is_reconciled(cluster):
+    found = cluster.object()
+    assert found["status"]["observedGeneration"] == found["metadata"]["generation"]
+
+
+def _running_members(cluster):
+    """Return `_running` for the voters, without the Pods of backups and restores."""
+    voters = cluster.members()
+    return {name: found for name, found in _running(cluster).items() if name in voters}
 
 
 def _create(release, clusters):
