@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING
@@ -11,6 +12,7 @@ from cryptography.exceptions import InvalidSignature
 
 from etcd_operator.etcd.handshake import Handshake, HandshakeError
 from etcd_operator.pki import certificates
+from etcd_operator.pki.issue import extension
 from etcd_operator.resources.names import PEER_PORT
 from etcd_operator.resources.secret import PEER_CERTIFICATE, SERVER_CERTIFICATE
 
@@ -18,6 +20,8 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from tests.simulation.etcd import Etcd
+
+_PEM = re.compile(rb"^-----BEGIN .*^-----END ", re.MULTILINE | re.DOTALL)
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,4 +68,10 @@ def _issued(certificate: x509.Certificate, ca: x509.Certificate) -> bool:
         certificate.verify_directly_issued_by(ca)
     except (ValueError, TypeError, InvalidSignature):
         return False
-    return True
+    named, own = extension(certificate, x509.AuthorityKeyIdentifier), extension(ca, x509.SubjectKeyIdentifier)
+    return named.key_identifier == own.digest  # as gRPC's C core
+
+
+def is_readable(key: bytes) -> bool:
+    """Return whether Go finds a PEM block in a key's file."""
+    return _PEM.search(key) is not None

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.resources import secret as keys
 from etcd_operator.resources.kinds import Kind
-from tests.simulation.certificates import accepted
+from tests.simulation.certificates import accepted, is_readable
 from tests.simulation.invariants import require
 from tests.simulation.kubernetes import secret_data
 from tests.simulation.scenario import NAME, NAMESPACE
@@ -49,6 +49,8 @@ def nobody_is_locked_out(world: World) -> None:
             for other in running:
                 works = accepted(world.etcd.files[other.pod][keys.PEER_CERTIFICATE], trust=trust, now=now)
                 require(world, works, f"{one.member} rejects its peer {other.member}")
+        if one.encrypts_clients:
+            require(world, is_readable(files[keys.SERVER_KEY]), f"{one.member} can't read its key")
         for who, data in clients.items() if one.encrypts_clients else ():
             works = accepted(files[keys.SERVER_CERTIFICATE], trust=data[keys.CA_BUNDLE], now=now)
             require(world, works, f"{who} rejects {one.member}")

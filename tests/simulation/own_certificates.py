@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import timedelta
+from functools import cache
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import BlockReason
@@ -26,17 +28,36 @@ NEW_TEAM = foreign("team", by=ROOT, now=START)
 _NAMES = [f"{NAME}.{NAMESPACE}.svc"]
 SERVER = foreign("etcd", by=ROOT, dns=_NAMES, now=EARLIER)
 RENEWED_SERVER, OTHER_SERVER = (foreign("etcd", by=root, dns=_NAMES, now=START) for root in (ROOT, OTHER_ROOT))
+RENEWED_ROOT = foreign("root", key_of=ROOT, key_id=b"another identifier", now=START)
 
 OWN_CA, OWN_SERVER = {"tls": {"clientCASecretName": "own"}}, {"tls": {"serverSecretName": "own"}}
 SERVES = triggers.receives_traffic(3)
 
 
-def _write(pair, root=ROOT):
+@cache
+def renewals(*, another_identifier):
+    """Return a root, a CA and a server certificate with the keys and the beginning of the first ones."""
+    root = foreign("root", key_of=ROOT, key_id=b"another identifier", now=EARLIER) if another_identifier else ROOT
+    team = foreign("team", by=root, key_of=TEAM, now=EARLIER, days=2000)
+    return root, team, foreign("etcd", by=root, key_of=SERVER, dns=_NAMES, now=EARLIER)
+
+
+def with_mark(pair):
+    """Return the pair with a byte order mark before its key."""
+    return replace(pair, key=b"\xef\xbb\xbf" + pair.key)
+
+
+def cut_off(pair):
+    """Return the pair with half of its key."""
+    return replace(pair, key=pair.key[: len(pair.key) // 2])
+
+
+def _write(pair, root=ROOT, *, name="own"):
     def do(world: World) -> None:
         data = lockouts.encoded({"tls.crt": pair.certificate, "tls.key": pair.key, "ca.crt": root.certificate})
-        lockouts.forget(world, "own", place=NAMESPACE)
+        lockouts.forget(world, name, place=NAMESPACE)
         world.server.create(
-            Kind.SECRET, NAMESPACE, {"metadata": {"name": "own"}, "type": "kubernetes.io/tls", "data": data}
+            Kind.SECRET, NAMESPACE, {"metadata": {"name": name}, "type": "kubernetes.io/tls", "data": data}
         )
 
     return do
@@ -104,6 +125,14 @@ ALL = (
         disturbed=2,
     ),
     scenario(
+        "its own CA is renewed with another key identifier",
+        _uses(ca=RENEWED_ROOT, root=RENEWED_ROOT),
+        *(_STARTS, _issued(RENEWED_ROOT, RENEWED_ROOT), CONFIRM),
+        change=OWN_CA,
+        before=_write(ROOT),
+        disturbed=2,
+    ),
+    scenario(
         "its own CA gets a new key, and is then put back",
         _uses(ca=NEW_TEAM, root=ROOT, end=_rejected),
         *(_STARTS, _issued(NEW_TEAM), CONFIRM, _issued(TEAM, when=is_over)),
@@ -129,6 +158,20 @@ ALL = (
         "its own server certificate is renewed",
         _uses(server=RENEWED_SERVER, root=ROOT, end=_without_restart),
         *(_STARTS, _issued(RENEWED_SERVER)),
+        change=OWN_SERVER,
+        before=_write(SERVER),
+    ),
+    scenario(
+        "its own server certificate is renewed with a byte order mark",
+        _uses(server=RENEWED_SERVER, root=ROOT, end=_without_restart),
+        *(_STARTS, _issued(with_mark(RENEWED_SERVER))),
+        change=OWN_SERVER,
+        before=_write(SERVER),
+    ),
+    scenario(
+        "its own server certificate is renewed with an unreadable key",
+        _uses(server=SERVER, root=ROOT, end=_rejected),
+        *(_STARTS, _issued(cut_off(RENEWED_SERVER))),
         change=OWN_SERVER,
         before=_write(SERVER),
     ),

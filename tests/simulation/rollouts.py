@@ -95,6 +95,11 @@ ALL = (
         version("3.7.5", when=triggers.receives_traffic(3)),
         version("3.6.18", when=_recreated(1)),
     ),
+    _rolled(
+        "upgrade to an untested patch release",
+        version("3.6.99", when=triggers.receives_traffic(3)),
+        initial_version="3.6.16",
+    ),
     _rolled("downgrade from 3.7 to 3.6", version("3.6.18", when=triggers.receives_traffic(3)), initial_version="3.7.5"),
     _rolled(
         "downgrade from 3.7 to 3.6, reverted while etcd converts its data",

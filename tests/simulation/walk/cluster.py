@@ -249,6 +249,7 @@ def _started(setup):
         restore_requests.create_store(world)
         volume_changes.classes(world)
         own_certificates._write(own_certificates.TEAM)(world)  # noqa: SLF001
+        own_certificates._write(own_certificates.SERVER, name="server")(world)  # noqa: SLF001
         if setup.from_backup:
             world.nodes.store = restores.BACKUP
 

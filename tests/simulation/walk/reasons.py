@@ -10,6 +10,8 @@ from etcd_operator.resources.quantity import whole_number
 from tests.simulation import outcomes, rotations, storage
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import require
+from tests.simulation.kubernetes import secret_data
+from tests.simulation.scenario import NAMESPACE
 from tests.simulation.walk import truth
 
 
@@ -148,6 +150,9 @@ CHECKS = {
     BlockReason.RESTORE_FAILED: _has_lost_its_source,
     BlockReason.ON_HOLD: _has_its_emergency,
     BlockReason.UNMANAGED_MEMBER: _lists_a_former_member,
+    BlockReason.TLS_SECRET_UNUSABLE: lambda cluster, _: (
+        b"-----END" not in secret_data(cluster.world.server, NAMESPACE, "own")["tls.key"]
+    ),
     BlockReason.STALLED: lambda cluster, _: len(cluster.blockers) > 1,
 }
 """The reasons that can outlast the faults of the walk. Each check gets the cluster and the blocker."""

@@ -8,7 +8,7 @@ from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
 from etcd_operator.etcd.versions import NEWEST
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import ACCEPT_ROLLBACK, DEFRAGMENT, ROTATE
-from tests.simulation import events, restore_requests, rotations, users, volume_changes
+from tests.simulation import events, own_certificates, restore_requests, rotations, users, volume_changes
 from tests.simulation.actual_state import actual_state
 from tests.simulation.auth_store import KEY
 from tests.simulation.changes import Remove
@@ -61,7 +61,7 @@ def replicas(cluster, count):
     return change(cluster, {"replicas": count})
 
 
-@action("3.5", "3.6", "3.7", weight=2)
+@action("3.5", "3.6", "3.7", "3.5.99", "3.6.99", "3.7.99", weight=2)
 def version(cluster, text):
     return change(cluster, {"version": release(text)})
 
@@ -161,6 +161,20 @@ def confirm(cluster):
 @action("own", "own", None)
 def own_ca(cluster, secret):
     return change(cluster, {"tls": {"clientCASecretName": secret}})
+
+
+@action("server", "server", None)
+def own_server(cluster, secret):
+    return change(cluster, {"tls": {"serverSecretName": secret}})
+
+
+@action("readable", "another identifier", "byte order mark", "cut off")
+def renew(cluster, how):
+    """Write the Secrets of the user's CA and server certificate again, with the same keys."""
+    root, *pairs = own_certificates.renewals(another_identifier=how == "another identifier")
+    spoil = {"byte order mark": own_certificates.with_mark, "cut off": own_certificates.cut_off}.get(how)
+    for name, pair in zip(("own", "server"), pairs, strict=True):
+        own_certificates._write(spoil(pair) if spoil else pair, root, name=name)(cluster.world)  # noqa: SLF001
 
 
 @action(weight=2)
