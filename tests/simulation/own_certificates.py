@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources.kinds import Kind
 from tests.simulation import events, lockouts, outcomes, triggers
+from tests.simulation.certificates import is_readable
 from tests.simulation.invariants import require
 from tests.simulation.kubernetes import secret_data
 from tests.simulation.rotations import CONFIRM, application_starts, is_over, rotation, scenario
@@ -78,8 +79,10 @@ def _uses(*, ca=None, server=None, root=None, end=None):
         require(world, bundle == (root.certificate if root else generated), "applications trust other CAs")
         for one in world.etcd.processes.values():
             require(world, one.client_trust == (ca.certificate if ca else generated), f"{one.member} trusts other CAs")
-            served = secret_data(world.server, NAMESPACE, one.member)["server.crt"]
-            require(world, server is None or served == server.certificate, f"{one.member} has another certificate")
+            files = secret_data(world.server, NAMESPACE, one.member)
+            is_served = server is None or files["server.crt"] == server.certificate
+            require(world, is_served, f"{one.member} has another certificate")
+            require(world, is_readable(files["server.key"]), f"{one.member} can't read its key")
 
     return check
 
