@@ -92,7 +92,7 @@ def test_a_ca_of_an_older_cert_manager_gets_another_key_identifier_and_locks_no_
     certificate, _ = yaml.safe_load_all(OWN_CA.replace("shop", orders.namespace))
     certificate["spec"]["issuerRef"] = {"name": "self-signed"}
     orders.kube.apply([_object("Issuer", "self-signed", selfSigned={}), certificate], namespace=orders.namespace)
-    manager.issued(orders.namespace, "orders-ca")
+    manager.renew(orders.namespace, "orders-ca")
     renewed = _certificate(orders, "orders-ca")
     assert (renewed.public_key(), renewed.subject) == (before.public_key(), before.subject)
     assert _key_identifier(renewed) != _key_identifier(before)

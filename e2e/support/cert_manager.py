@@ -20,14 +20,17 @@ class CertManager:
     kube: Kube
     namespace: str
 
-    def issued(self, namespace: str, name: str, *, after: int = 0) -> int:
-        """Wait until a Certificate is ready with a revision above `after`, and return that revision."""
+    def issued(self, namespace: str, name: str, *, after: int = -1) -> int:
+        """Wait until a Certificate is ready with a revision above `after`, and return that revision.
+
+        It is 0 if cert-manager has only adopted an existing Secret.
+        """
 
         def check() -> int:
             status = self._status(namespace, name)
             conditions = {each["type"]: each["status"] for each in status.get("conditions", ())}
             assert (conditions, status.get("revision", 0) > after) == ({"Ready": "True"}, True), status
-            return int(status["revision"])
+            return int(status.get("revision", 0))
 
         return eventually(check)
 

@@ -15,6 +15,7 @@ from etcd_operator.etcd.errors import Refusal, RefusedError, UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.resources.names import CLIENT_PORT
 from etcd_operator.resources.ownership import CLUSTER, MEMBER
+from etcd_operator.resources.secret import SERVER_NAME
 
 T = TypeVar("T")
 
@@ -150,11 +151,14 @@ def endpoints(kube: Kube, namespace: str, name: str) -> dict[str, Endpoint]:
     """Return the client endpoints of EtcdCluster `name`, sorted by member. Members without an address are left out."""
     secret = kube.get(Kind.SECRET, namespace, f"{name}-client")
     data = {key: base64.b64decode(value) for key, value in secret["data"].items()}
+    # A user's server certificate names only the client Service.
+    is_shared = SERVER_NAME in (kube.find(Kind.SECRET, namespace, f"{name}-operator") or {}).get("data", {})
     found = {}
     for pod in kube.list(Kind.POD, namespace, labels=f"{CLUSTER}={name},{MEMBER}"):
         member, address = pod["metadata"]["labels"][MEMBER], pod["status"].get("podIP")
         if address:
-            found[member] = Endpoint(member, f"{address}:{CLIENT_PORT}", _tls(data, f"{member}.{namespace}.svc"))
+            host = f"{name if is_shared else member}.{namespace}.svc"
+            found[member] = Endpoint(member, f"{address}:{CLIENT_PORT}", _tls(data, host))
     return dict(sorted(found.items()))
 
 
