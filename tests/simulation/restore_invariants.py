@@ -76,7 +76,8 @@ def _has_another_cause(world: World, call: Call) -> bool:
     if call.kind is not Kind.SECRET or world.cluster is None or (call.name.endswith("-ca") and world.record.is_fenced):
         return False
     tls = world.cluster["spec"]["tls"]
-    requested = ROTATE_CA in world.cluster["metadata"].get("annotations", {}) or "clientCASecretName" in tls
+    has_own = bool({"clientCASecretName", "serverSecretName"} & tls.keys())
+    requested = ROTATE_CA in world.cluster["metadata"].get("annotations", {}) or has_own
     in_rotation = "rotation" in world.status.get("certificates", {})
     created = datetime.fromisoformat(
         world.server.get(call.kind, call.namespace, call.name)["metadata"]["creationTimestamp"]

@@ -31,7 +31,9 @@ SOCKET = f"unixs://{HOST}:2379"
 
 TLS_FAILURE = re.compile(r"(?i)\btls\b|handshake|x509|certificate")
 
-pytestmark = pytest.mark.filterwarnings("ignore:Parsed a serial number")
+pytestmark = pytest.mark.filterwarnings(
+    "ignore:Parsed a serial number", "ignore:PKCS#7 certificates could not be parsed as DER"
+)
 
 
 def verdict(verify, files, **more):

@@ -28,6 +28,7 @@ def follow_status(cluster, tried):
         or _open_restore(cluster)
         or _recovery(cluster, tried)
         or _annotation(cluster)
+        or (_says(cluster, "its tls.key cannot be read") and cluster.do("renew", "readable"))
         or _by_hand(cluster)
     )
 
@@ -95,8 +96,6 @@ def _by_hand(cluster):
     if found := re.search(r"etcdctl member remove ([0-9a-f]+)", str(cluster.blockers)):
         world.apply_event(events.etcdctl(found[0], lambda _: Remove(int(found[1], 16)), when=at_once))
         return True
-    if _says(cluster, "its tls.key cannot be read"):
-        return cluster.do("renew", "readable")
     if _says(cluster, "etcdctl alarm disarm"):
         return cluster.do("disarm")
     if found := re.search(rf"To replace it yourself, delete the claim of ({NAME}-\w+)", str(cluster.blockers)):
