@@ -159,4 +159,22 @@ def certificates(name: str, output: str | None) -> None:
     show(kube, name, output)
 
 
-COMMANDS = (status, why, events, what_if, backups, certificates, space, report)
+def _runbooks(_context: click.Context, _argument: click.Parameter, begun: str) -> list[str]:
+    from kubectl_etcd.runbook import names
+
+    return [name for name in names() if name.startswith(begun)]
+
+
+@click.command(cls=Command)
+@click.argument("name", default="", shell_complete=_runbooks)
+def runbook(name: str) -> None:
+    """Print the runbook of a reason or an alert. Without NAME: the list.
+
+    NAME may also be a link to a runbook. It needs no cluster.
+    """
+    from kubectl_etcd.runbook import show
+
+    show(name)
+
+
+COMMANDS = (status, why, runbook, events, what_if, backups, certificates, space, report)

@@ -6,7 +6,7 @@ import shlex
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.restore import FINAL_PHASES
-from kubectl_etcd import clusters
+from kubectl_etcd import clusters, runbook
 from kubectl_etcd import health as healths
 from kubectl_etcd.errors import ApiError
 from kubectl_etcd.findings import RUNBOOKS, Finding, findings
@@ -42,7 +42,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
         for command in each["commands"]:
             say("  $ ", Styled(command, BOLD))
         if each["runbook"]:
-            say("  ", Styled(each["runbook"], DIM))
+            say("  $ ", Styled(each["runbookCommand"], DIM))
         say()
     if not found:
         confirmed = health.operator.running
@@ -53,7 +53,7 @@ def _of_operator(kube: Kube, health: Health) -> Iterator[Json]:
     lease, flags = health.operator.lease, kube.kubectl.flags
     where = ("-n", clusters.namespace_of(lease)) if lease else ("-A",)
     look = shlex.join(("kubectl", "get", "pods", "-l", "app.kubernetes.io/name=etcd-operator", *where, *flags))
-    entry = {"urgent": True, "commands": [look], "runbook": ""}
+    entry = {"urgent": True, "commands": [look], "runbook": "", "runbookCommand": ""}
     if health.operator.running is False:
         yield {
             "reason": "OperatorDown",
@@ -101,4 +101,5 @@ def _entry(kube: Kube, health: Health, finding: Finding) -> Json:
     return finding._asdict() | {
         "commands": [clusters.typed(kube, health.cluster, *words) for words in commands],
         "runbook": finding.runbook and f"{RUNBOOKS}/{finding.runbook}.md",
+        "runbookCommand": finding.runbook and runbook.command(finding.runbook),
     }

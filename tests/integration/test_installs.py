@@ -124,6 +124,20 @@ def venv(sources, tmp_path):
 def test_the_whole_project_has_all_commands(venv, source):
     venv.install(PROJECT, source)
     assert venv.working_commands() == COMMANDS[PROJECT]
+    assert venv.run("kubectl-etcd", "runbook", "NoQuorum").startswith("# NoQuorum\n")
+
+
+@pytest.mark.parametrize("name", FOLDERS)
+def test_a_source_distribution_builds_the_same_wheel_as_the_checkout(sources, name, tmp_path):
+    # Without --wheel or --sdist, this builds the source distribution, and then the wheel from it.
+    run(sys.executable, "-m", "build", "--no-isolation", f"--outdir={tmp_path}", cwd=sources.repository / FOLDERS[name])
+    with ZipFile(next(tmp_path.glob("*.whl"))) as built, ZipFile(sources.wheel(name)) as direct:
+        contents = [{each.filename: each.CRC for each in wheel.infolist()} for wheel in (built, direct)]
+    for files in contents:
+        del files[next(file for file in files if file.endswith("/RECORD"))]  # it lists them in any order
+    assert contents[0] == contents[1]
+    runbooks = {Path(file).name for file in contents[0] if "kubectl_etcd/runbooks/" in file}
+    assert runbooks == (set() if name == BACKUP else {page.name for page in ROOT.glob("docs/runbooks/*.md")})
 
 
 @pytest.mark.parametrize("source", ["wheel", "git"])
@@ -153,6 +167,7 @@ def test_kubectl_runs_the_plugin_alone(venv, source, apiserver):
     assert venv.working_commands() == COMMANDS[PLUGIN]
     assert venv.distributions().isdisjoint({*OPERATORS_LIBRARIES, "boto3", "grpcio"})
     assert venv.size() <= MAX_BYTES[PLUGIN]
+    assert venv.run("kubectl-etcd", "runbook", "NoQuorum").startswith("# NoQuorum\n")
 
     for crd in ROOT.glob("crds/*.yaml"):
         apiserver.install(crd)

@@ -38,3 +38,7 @@ def test_each_imported_library_is_a_dependency(folder, package):
         declared.add("botocore")  # each release of boto3 selects its own
     providers = packages_distributions()
     assert {name for name in libraries if declared.isdisjoint(map(canonicalize_name, providers.get(name, ())))} == set()
+
+
+def test_both_have_the_same_build_hook():
+    assert (ROOT / "backup/hatch_build.py").read_text() == (ROOT / "plugin/hatch_build.py").read_text()

@@ -1,0 +1,97 @@
+"""`runbook`: prints a page of docs/runbooks, or one section of it, so that on-call needs no checkout and no browser."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from kubectl_etcd.errors import PluginError, nearest
+from kubectl_etcd.terminal import clean, say
+
+_INDEX, _ALERTS = "README", "Alerts"
+_PLACES = (Path(__file__).parent / "runbooks", Path(__file__).parent.parent.parent / "docs" / "runbooks")
+"""Where a wheel has the pages, and where a checkout has them."""
+
+_CODE = re.compile(r"(^ *```.*?^ *```|`[^`\n]*`)", re.MULTILINE | re.DOTALL)
+_LINK = re.compile(r"\[([^\]]+)\]\(([^)\s]+)\)")
+_HEADING = re.compile(r"^(#+) (.+)$", re.MULTILINE)
+
+
+def command(name: str) -> str:
+    """Return the command that prints the runbook `name`."""
+    return f"kubectl etcd runbook {name}"
+
+
+def names() -> list[str]:
+    """Return the names of all pages and alerts."""
+    pages = _pages()
+    return [*pages, *_alerts(pages)]
+
+
+def show(name: str) -> None:
+    """Print a runbook."""
+    for line in text_of(name).splitlines():
+        say(line)
+
+
+def text_of(name: str) -> str:
+    """Return the runbook of a reason or an alert, in any case, or what a link to a runbook points to.
+
+    Links are replaced by the commands that follow them. Raises PluginError if there is no such runbook.
+    """
+    pages = _pages()
+    path, _, anchor = name.strip().partition("#")
+    wanted = re.sub(r"\.(md|html)$", "", path.rstrip("/").rpartition("/")[2].lower()) or _INDEX.lower()
+    alerts = {alert.lower() for alert in _alerts(pages)}
+    if alert := next((word for word in (anchor.lower(), wanted) if word in alerts), None):
+        page, anchor = _ALERTS, alert
+    elif not (page := next((each for each in pages if each.lower() == wanted), "")):
+        raise PluginError(
+            f'there is no runbook "{clean(name)}".{nearest(path, names())}\nThe list: {command("").strip()}'
+        )
+    text = pages[page].read_text(encoding="utf-8")
+    shown = _section(text, anchor.lower(), page) if anchor else text
+    if alert:
+        shown = text.partition("\n## ")[0] + "\n" + shown
+    if "ETCDCTL " in shown and page != _INDEX:
+        shown += f"\nETCDCTL is a shell function: {command(f'{_INDEX}#etcdctl-and-endpoints')}\n"
+    return _with_commands(shown, page)
+
+
+def _pages() -> dict[str, Path]:
+    for place in _PLACES:
+        if (place / f"{_INDEX}.md").is_file():
+            return {page.stem: page for page in sorted(place.glob("*.md"))}
+    raise PluginError("this installation has no runbooks. Install the package etcd-operator-kubectl")
+
+
+def _alerts(pages: dict[str, Path]) -> list[str]:
+    return re.findall(r"^## (\w+)$", pages[_ALERTS].read_text(encoding="utf-8"), re.MULTILINE)
+
+
+def _outside_code(pattern: re.Pattern[str], text: str) -> list[re.Match[str]]:
+    code = [range(*each.span()) for each in _CODE.finditer(text)]
+    return [each for each in pattern.finditer(text) if not any(each.start() in span for span in code)]
+
+
+def _section(text: str, anchor: str, page: str) -> str:
+    headings = _outside_code(_HEADING, text)
+    anchors = {re.sub(r"[^\w -]", "", each[2].lower()).replace(" ", "-"): each for each in headings}
+    if (first := anchors.get(anchor)) is None:
+        raise PluginError(f'{page} has no section "{clean(anchor)}".{nearest(anchor, anchors)}')
+    ends = (each.start() for each in headings if each.start() > first.start() and len(each[1]) <= len(first[1]))
+    return text[first.start() : next(ends, None)].rstrip() + "\n"
+
+
+def _with_commands(text: str, page: str) -> str:
+    for link in reversed(_outside_code(_LINK, text)):
+        words, target = link.groups()
+        file, mark, anchor = target.partition("#")
+        if "/" in file:
+            shown = f"{words} ({target.removeprefix('../../').replace('../', 'docs/')})"
+        else:
+            other = file.removesuffix(".md") or page
+            name = words if other == _ALERTS and words.lower() == anchor else other + mark + anchor
+            shown = f"`{command(name)}`" if words == name else f"{words} (`{command(name)}`)"
+        text = text[: link.start()] + shown + text[link.end() :]
+    return text
