@@ -86,7 +86,7 @@ class GoModule:
         log.unlink(missing_ok=True)
         build = ["go", "build", f"-p={len(os.sched_getaffinity(0))}", *self.flags]
         with progress.step(f"Building {self.title}", usually=self.usual_seconds):
-            download = ["go", "list", "-deps", "-buildvcs=false", *self.programs.values()]
+            download = ["go", "list", "-deps", *self.flags, *self.programs.values()]
             run_logged(download, cwd=MODULES / self.folder, env=ENVIRONMENT | PARALLEL_DOWNLOADS, log=log)
             for program, package in self.programs.items():
                 run_logged(
@@ -142,6 +142,21 @@ PROMETHEUS_OPERATOR = GoModule(
     version=versions.PROMETHEUS_OPERATOR,
     programs={name: f"{PROMETHEUS_OPERATOR_MODULE}/cmd/{name}" for name in ("operator", "prometheus-config-reloader")},
     usual_seconds=120,
+)
+PROMETHEUS = GoModule(
+    name="Prometheus",
+    folder="prometheus",
+    version=versions.PROMETHEUS,
+    programs={"prometheus": "github.com/prometheus/prometheus/cmd/prometheus"},
+    usual_seconds=300,
+    # The clients of all the clouds would be most of the work.
+    flags=(
+        *FLAGS,
+        "-tags=remove_all_sd,enable_kubernetes_sd",
+        "-gcflags=all=-dwarf=false -l -N",
+        "-gcflags=std=-dwarf=false",
+        "-gcflags=github.com/prometheus/...=-dwarf=false -l",
+    ),
 )
 ALERTMANAGER = GoModule(
     name="Alertmanager",

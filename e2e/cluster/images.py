@@ -104,7 +104,7 @@ def for_monitoring() -> tuple[Image, ...]:
     """Return the images of Prometheus, Alertmanager, the Prometheus Operator and its config reloader."""
     operator, version = builds.PROMETHEUS_OPERATOR.build(), versions.PROMETHEUS_OPERATOR
     return (
-        _stand_in(f"prometheus/prometheus:v{versions.PROMETHEUS}", prebuilt.PROMETHEUS.install() / "prometheus"),
+        _stand_in(f"prometheus/prometheus:v{versions.PROMETHEUS}", builds.PROMETHEUS.build() / "prometheus"),
         _stand_in(f"prometheus/alertmanager:v{versions.ALERTMANAGER}", builds.ALERTMANAGER.build() / "alertmanager"),
         _stand_in(f"prometheus-operator/prometheus-operator:v{version}", operator / "operator"),
         _stand_in(

@@ -86,7 +86,7 @@ KUBERNETES_PACKAGES = {
 ACTIONLINT = Prebuilt("actionlint", versions.ACTIONLINT, {"actionlint": ("actionlint",)})
 COREDNS = Prebuilt("CoreDNS", versions.COREDNS, {"coredns": ("coredns",)})
 HELM = Prebuilt("Helm", versions.HELM, {"kubernetes-helm": ("helm",)})
-PROMETHEUS = Prebuilt("Prometheus", versions.PROMETHEUS, {"prometheus": ("prometheus",)})
+PROMETHEUS = Prebuilt("Prometheus", versions.PREBUILT_PROMETHEUS, {"prometheus": ("prometheus",)})
 
 
 def kubernetes() -> Prebuilt:
