@@ -15,7 +15,7 @@ unexport PYTHONDONTWRITEBYTECODE
 TOOLS := $(addprefix tests/unit/,bench chaos demo mutants/test_run.py)
 QUICK_INTEGRATION := $(addprefix tests/integration/,api backup/test_command.py backup/test_lost_majority.py \
 	deploy/test_what_the_chart_renders.py \
-	monitoring/test_alerts.py monitoring/test_charts.py \
+	monitoring/test_alerts.py monitoring/test_charts.py monitoring/test_names.py \
 	etcd/test_calls.py etcd/test_membership_contract.py kube/test_calls.py kube/test_status.py releases \
 	test_start_guard.py test_workflow.py)
 QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manifest.py)

@@ -11,8 +11,8 @@ metadata:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: etcd-operator
-  namespace: etcd-operator-system
+  name: "etcd-operator"
+  namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
     app.kubernetes.io/version: "0.3.0"
@@ -21,14 +21,14 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-operator
-      app.kubernetes.io/instance: etcd-operator
+      app.kubernetes.io/instance: "etcd-operator"
 ---
 # Source: etcd-operator/templates/serviceaccount.yaml
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: etcd-operator
-  namespace: etcd-operator-system
+  name: "etcd-operator"
+  namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
     app.kubernetes.io/version: "0.3.0"
@@ -2519,22 +2519,22 @@ roleRef:
   name: "etcd-operator-system:etcd-operator"
 subjects:
   - kind: ServiceAccount
-    name: etcd-operator
-    namespace: etcd-operator-system
+    name: "etcd-operator"
+    namespace: "etcd-operator-system"
 ---
 # Source: etcd-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: etcd-operator-leader
-  namespace: etcd-operator-system
+  namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
     app.kubernetes.io/version: "0.3.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    resourceNames: [etcd-operator]
+    resourceNames: ["etcd-operator"]
     verbs: [get, patch]
   # A rule for `create` can't be limited to a name.
   - apiGroups: [coordination.k8s.io]
@@ -2546,7 +2546,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: etcd-operator-leader
-  namespace: etcd-operator-system
+  namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
     app.kubernetes.io/version: "0.3.0"
@@ -2556,15 +2556,15 @@ roleRef:
   name: etcd-operator-leader
 subjects:
   - kind: ServiceAccount
-    name: etcd-operator
-    namespace: etcd-operator-system
+    name: "etcd-operator"
+    namespace: "etcd-operator-system"
 ---
 # Source: etcd-operator/templates/deployment.yaml
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: etcd-operator
-  namespace: etcd-operator-system
+  name: "etcd-operator"
+  namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
     app.kubernetes.io/version: "0.3.0"
@@ -2573,15 +2573,15 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-operator
-      app.kubernetes.io/instance: etcd-operator
+      app.kubernetes.io/instance: "etcd-operator"
   template:
     metadata:
       labels:
         app.kubernetes.io/name: etcd-operator
-        app.kubernetes.io/instance: etcd-operator
+        app.kubernetes.io/instance: "etcd-operator"
         app.kubernetes.io/version: "0.3.0"
     spec:
-      serviceAccountName: etcd-operator
+      serviceAccountName: "etcd-operator"
       automountServiceAccountToken: true
       enableServiceLinks: false
       terminationGracePeriodSeconds: 15
@@ -2647,7 +2647,7 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: etcd-operator
-              app.kubernetes.io/instance: etcd-operator
+              app.kubernetes.io/instance: "etcd-operator"
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
@@ -2655,4 +2655,4 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: etcd-operator
-              app.kubernetes.io/instance: etcd-operator
+              app.kubernetes.io/instance: "etcd-operator"

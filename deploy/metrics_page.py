@@ -25,6 +25,9 @@ This page is written by `deploy/render.py` from `etcd_operator/runtime/metrics.p
 All these have the labels `namespace` and `cluster`. The values of other labels are [fixed words](status.md), never the
 names of members or backups. The operator removes a cluster's series when the cluster is deleted.
 
+The charts' PodMonitors copy `cluster` to [`etcd_cluster`](../guides/monitoring.md#what-is-scraped), which alerts and
+dashboards use. Do the same in a scrape job of your own.
+
 {clusters}
 
 ## Backups

@@ -44,8 +44,12 @@ def shared() -> dict[Path, str]:
 
     files = {f"generated/{name}": (OBSERVABILITY / name).read_text() for name in ("members.yaml", "rules.yaml")}
     files |= {f"generated/{board.uid}.json": dashboards.rendered(board) for board in panels.BOARDS}
-    files["templates/_shared.tpl"] = (OBSERVABILITY / "_shared.tpl").read_text()
-    return {chart / name: text for chart in (CHART, STACK) for name, text in files.items()}
+    copies = {chart / name: text for chart in (CHART, STACK) for name, text in files.items()}
+    # All charts of a release share the names of their templates, and the two may have different versions.
+    templates = (OBSERVABILITY / "_shared.tpl").read_text()
+    for chart, name in ((CHART, "etcd-operator"), (STACK, "etcd-monitoring")):
+        copies[chart / "templates/_shared.tpl"] = templates.replace('"observability.', f'"{name}.observability.')
+    return copies
 
 
 def rendered(helm: Path) -> str:

@@ -86,7 +86,20 @@ monitoring:
     disabled: []
     # How long a problem must last before its alert fires, such as {EtcdMemberDown: 10m}.
     for: {}
+    # When alerts fire. docs/guides/monitoring.md says which alert each belongs to. A ratio is between 0 and 1.
+    thresholds:
+      leaderChanges: 4
+      fsyncSeconds: 0.25
+      peerRoundTripSeconds: 0.1
+      quotaUsedRatio: 0.8
+      quotaForecastRatio: 0.5
+      quotaForecastHours: 4
+      volumeUsedRatio: 0.9
+      damagedMemberHours: 24
+      noSpaceRepairs: 2
+      observationAgeSeconds: 300
     # More labels for all alerts.
     labels: {}
-    # Where on-call can read docs/runbooks/Alerts.md. Each alert links to its section.
-    runbookUrl: docs/runbooks/Alerts.md
+    # The URL at which you publish docs/runbooks/Alerts.md. Each alert then links to its section. With or without it,
+    # an alert has the command that prints its runbook.
+    runbookUrl: ""

@@ -2,7 +2,8 @@
 # are created later. That needs a ClusterRole to list Pods instead of a Role in each namespace.
 namespaces: []
 
-# The namespace of the etcd operator. Prometheus gets a Role to list its Pods.
+# The namespace of the etcd operator. Prometheus gets a Role to list its Pods. In a chart that has both as
+# dependencies, write "{{ .Release.Namespace }}".
 operatorNamespace: etcd-operator-system
 
 # The memory and the volume of Prometheus follow from these three. docs/guides/monitoring.md has the formula.
@@ -37,10 +38,23 @@ alerts:
   disabled: []
   # How long a problem must last before its alert fires, such as {EtcdMemberDown: 10m}.
   for: {}
+  # When alerts fire. docs/guides/monitoring.md says which alert each belongs to. A ratio is between 0 and 1.
+  thresholds:
+    leaderChanges: 4
+    fsyncSeconds: 0.25
+    peerRoundTripSeconds: 0.1
+    quotaUsedRatio: 0.8
+    quotaForecastRatio: 0.5
+    quotaForecastHours: 4
+    volumeUsedRatio: 0.9
+    damagedMemberHours: 24
+    noSpaceRepairs: 2
+    observationAgeSeconds: 300
   # More labels for all alerts. Those that they set themselves, such as `cluster`, are rejected.
   labels: {}
-  # Where on-call can read docs/runbooks/Alerts.md. Each alert links to its section.
-  runbookUrl: docs/runbooks/Alerts.md
+  # The URL at which you publish docs/runbooks/Alerts.md. Each alert then links to its section. With or without it,
+  # an alert has the command that prints its runbook.
+  runbookUrl: ""
 
 # Your own rule groups, in the format of Prometheus. A group with an error is ignored, and all others still work.
 ruleGroups: []
@@ -68,7 +82,8 @@ remoteWrite: []
 externalLabels: {}
 
 networkPolicy:
-  # Limits Prometheus to its targets, Alertmanager, DNS, the ports 443 and 6443, and `extraEgress`.
+  # Limits Prometheus to its targets, Alertmanager, DNS, the ports 443 and 6443, the credentials of AWS if it needs
+  # them, and `extraEgress`.
   egress: false
   # More egress rules, for example for remote write to another port than 443.
   extraEgress: []
@@ -78,7 +93,7 @@ networkPolicy:
 
 prometheus:
   image: quay.io/prometheus/prometheus
-  version: v3.5.0
+  version: v3.13.7
   # The number of identical servers in each shard.
   replicas: 2
   # The number of parts into which the targets are divided. All members of a cluster are in one shard.
@@ -108,3 +123,10 @@ grafana:
 imagePullSecrets: []
 nodeSelector: {}
 tolerations: []
+# Added to their securityContext, which has runAsNonRoot, the runtime's seccomp profile, and the user and group 65532.
+podSecurityContext: {}
+# Leaves out that user and group. This happens anyway if Helm sees the API of OpenShift.
+namespaceAssignsUser: false
+
+# The start of the names of all objects. Defaults to the release's name. A new name gives Prometheus new, empty volumes.
+fullnameOverride: ""

@@ -15,7 +15,7 @@ class Panel:
 
 @dataclass(frozen=True, slots=True)
 class Board:
-    """A dashboard. `variables` are the labels that users choose, and `several` allows more than one value."""
+    """A dashboard. `variables` are what users choose, and `several` allows more than one value."""
 
     uid: str
     title: str
@@ -25,15 +25,16 @@ class Board:
 
 
 _ALL = 'namespace=~"$namespace"'
-_ONE = 'namespace="$namespace", cluster="$cluster"'
+_ONE = 'namespace="$namespace", etcd_cluster="$cluster"'
 _MEMBERS = f'job="EtcdCluster", {_ONE}'
-_CLUSTER, _POD = "{{namespace}}/{{cluster}}", "{{pod}}"
+_CLUSTER, _POD = "{{namespace}}/{{etcd_cluster}}", "{{pod}}"
+_KEY = "namespace, cluster, etcd_cluster"
 _OF = "etcd_operator_cluster"
 
 
 def _each(metric: str) -> str:
     """Return the query for one series of the operator for each cluster, whichever replica exported it."""
-    return f"max by (namespace, cluster) ({_OF}_{metric}{{{_ALL}}})"
+    return f"max by ({_KEY}) ({_OF}_{metric}{{{_ALL}}})"
 
 
 def _or_zero(metric: str) -> str:
@@ -50,7 +51,7 @@ def _p99(histogram: str) -> str:
 
 
 def _changes(kind: str, selector: str) -> str:
-    return f"round(sum by (namespace, cluster) (increase({_OF}_{kind}_leader_changes_total{{{selector}}}[1h])))"
+    return f"round(sum by ({_KEY}) (increase({_OF}_{kind}_leader_changes_total{{{selector}}}[1h])))"
 
 
 FLEET = Board("etcd-fleet", "etcd: fleet", ("namespace",), (
@@ -101,7 +102,7 @@ BACKUPS = Board("etcd-backups", "etcd: backups", ("namespace",), (
     Panel("Restores in progress", f"sum({_each('restoring')})"),
     Panel(
         "Clusters by state",
-        f"count by (reason) (max by (namespace, cluster, reason) ({_OF}_backup_state{{{_ALL}}}))", "{{reason}}",
+        f"count by (reason) (max by ({_KEY}, reason) ({_OF}_backup_state{{{_ALL}}}))", "{{reason}}",
     ),
     Panel("Age of the last backup", f"time() - {_each('last_backup_timestamp_seconds')}", _CLUSTER, "s"),
     Panel("Age of the last tested one", f"time() - {_each('last_tested_backup_timestamp_seconds')}", _CLUSTER, "s"),

@@ -44,5 +44,5 @@ def wait_for_alert(receiver: Receiver) -> str:
     alert = receiver.gets(ALERT)
     return (
         f"After {time.monotonic() - began:.0f} s, the receiver gets {ALERT} ({alert['labels']['severity']}):\n"
-        f"    {alert['annotations']['summary']}\n    {alert['annotations']['runbook_url']}"
+        f"    {alert['annotations']['summary']}\n    {alert['annotations']['runbook']}"
     )

@@ -61,7 +61,8 @@ def test_two_prometheus_scrape_members_and_exporters_and_know_three_alertmanager
         assert prometheus.labels("webhooks_total", "job") == {"hooks"}
         assert prometheus.value("min(prometheus_notifications_alertmanagers_discovered)") == 3
         assert prometheus.value("min(alertmanager_cluster_members)") == 3
-        assert prometheus.value("etcd_cluster:voters:count") == 3
+        assert prometheus.value('etcd_cluster:voters:count{etcd_cluster="orders"}') == 3
+        assert prometheus.labels('{cluster="orders"}', "etcd_cluster") == {"orders"}
         assert prometheus.labels("etcd_operator_cluster_phase", "namespace") == {shop.orders.namespace}
 
     for number in range(2):
@@ -179,5 +180,6 @@ def test_alerts_arrive_without_the_operator_one_prometheus_and_one_alertmanager(
         shop.receiver.gets("EtcdMemberDown", since=since, pod=first["metadata"]["name"])
         shop.receiver.gets("EtcdNoFailureTolerance", since=since, cluster="orders")
         faults.enter_context(without_peers(cluster, second))
-        shop.receiver.gets("EtcdQuorumLost", since=since, cluster="orders")
+        alert = shop.receiver.gets("EtcdQuorumLost", since=since, cluster="orders", etcd_cluster="orders")
+        assert f"kubectl etcd why orders -n {shop.orders.namespace}" in alert["annotations"]["description"]
         shop.receiver.gets("EtcdOperatorDown", since=since)

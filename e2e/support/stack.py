@@ -6,7 +6,7 @@ from typing import Any, Self
 import yaml
 
 from deploy.render import OBSERVABILITY, STACK
-from e2e.cluster import binaries, versions
+from e2e.cluster import binaries
 from e2e.cluster.commands import output
 from e2e.support.kube import Kind, Kube
 from e2e.support.prometheus import Prometheus
@@ -29,8 +29,7 @@ class Stack:
     namespace: str
 
     def install(self, **values: Any) -> Self:
-        """Install or upgrade it with `values`, and with the version of Prometheus that the local nodes have."""
-        values["prometheus"] = {"version": f"v{versions.PROMETHEUS}", **values.get("prometheus", {})}
+        """Install or upgrade it with `values`."""
         where = (f"--kubeconfig={self.kube.kubeconfig}", f"--namespace={self.namespace}")
         command = (binaries.ensure("helm"), "upgrade", "--install", RELEASE, STACK, *where, "--values=-")
         output(command, stdin=yaml.safe_dump(values), timeout=180)

@@ -21,7 +21,7 @@
 {{/* Labels that never change, as selectors need them. */}}
 {{- define "etcd-operator.selector" -}}
 app.kubernetes.io/name: etcd-operator
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
 {{/* Without app.kubernetes.io/instance: an Argo CD Application with the release's name may delete objects with it. */}}

@@ -1,8 +1,9 @@
+{{- include "etcd-operator.observability.checkEnabled" . -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ include "etcd-operator.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "etcd-operator.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "etcd-operator.labels" . | nindent 4 }}
 spec:
@@ -23,7 +24,7 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      serviceAccountName: {{ include "etcd-operator.serviceAccountName" . }}
+      serviceAccountName: {{ include "etcd-operator.serviceAccountName" . | quote }}
       automountServiceAccountToken: true
       enableServiceLinks: false
       terminationGracePeriodSeconds: 15
@@ -114,5 +115,5 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ . | quote }}
       {{- end }}

@@ -2,8 +2,8 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "etcd-operator.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "etcd-operator.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "etcd-operator.labels" . | nindent 4 }}
 spec:

@@ -1,7 +1,7 @@
 {{- define "etcd-operator.subjects" -}}
 - kind: ServiceAccount
-  name: {{ include "etcd-operator.serviceAccountName" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "etcd-operator.serviceAccountName" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
 {{- end -}}
 {{- if .Values.watch.namespaces }}
 {{- range .Values.watch.namespaces }}
@@ -11,7 +11,7 @@ kind: Role
 metadata:
   # The name contains the release's namespace, because operators from several namespaces may watch this one.
   name: {{ include "etcd-operator.clusterName" $ | quote }}
-  namespace: {{ . }}
+  namespace: {{ . | quote }}
   labels:
     {{- include "etcd-operator.labels" $ | nindent 4 }}
 rules:
@@ -21,7 +21,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ include "etcd-operator.clusterName" $ | quote }}
-  namespace: {{ . }}
+  namespace: {{ . | quote }}
   labels:
     {{- include "etcd-operator.labels" $ | nindent 4 }}
 roleRef:
@@ -69,13 +69,13 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ include "etcd-operator.name" . }}-leader
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "etcd-operator.labels" . | nindent 4 }}
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    resourceNames: [{{ .Values.leaderElection.leaseName }}]
+    resourceNames: [{{ .Values.leaderElection.leaseName | quote }}]
     verbs: [get, patch]
   # A rule for `create` can't be limited to a name.
   - apiGroups: [coordination.k8s.io]
@@ -86,7 +86,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ include "etcd-operator.name" . }}-leader
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "etcd-operator.labels" . | nindent 4 }}
 roleRef:

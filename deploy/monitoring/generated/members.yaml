@@ -7,6 +7,8 @@ relabelings:
   # In capitals, because the alerts of etcd's mixin are for all jobs that match `.*etcd.*`.
   - {action: replace, targetLabel: job, replacement: EtcdCluster}
   - {action: replace, targetLabel: cluster, sourceLabels: [__meta_kubernetes_pod_label_etcd_operator_dev_cluster]}
+  # `cluster` is also the usual external label, which Thanos and others put in place of ours.
+  - {action: replace, targetLabel: etcd_cluster, sourceLabels: [cluster]}
   # A member keeps its series when its Pod gets another address.
   - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
   # Rules compare the members of a cluster, so they belong to one shard.

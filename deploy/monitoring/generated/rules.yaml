@@ -1,8 +1,13 @@
 # The recording rules and alerts of both charts. Edit this in deploy/observability, and run `python -m deploy.render`.
 #
 # The jobs EtcdCluster (members) and EtcdOperator are set in members.yaml and _shared.tpl. Each alert has a section in
-# docs/runbooks/Alerts.md, and the charts add its address. Alerts aggregate the operator's Pod away, so that they keep
+# docs/runbooks/Alerts.md, and the charts add its command. Alerts aggregate the operator's Pod away, so that they keep
 # their identity when another replica takes over.
+#
+# `etcd_cluster` is the name of the EtcdCluster. So is `cluster`, until a system such as Thanos overwrites it with the
+# name of the Kubernetes. Rules keep both.
+#
+# A number with a name in a comment after it is the default of that value in `alerts.thresholds`.
 #
 # Rules select aggregates with prometheus="", which are those recorded here. The copies that a global Prometheus gets
 # from teams have that label.
@@ -11,48 +16,49 @@ groups:
   - name: etcd-aggregates
     rules:
       - record: etcd_cluster:phase:max
-        expr: max by (namespace, cluster, phase) (etcd_operator_cluster_phase) == 1
+        expr: max by (namespace, cluster, etcd_cluster, phase) (etcd_operator_cluster_phase) == 1
       # The leader's member list, without learners. etcd 3.5 doesn't export it: the operator's list or the Pods count.
       - record: etcd_cluster:voters:count
         expr: |
           (
-            max by (namespace, cluster) (
-              sum by (namespace, cluster, pod) (etcd_network_known_peers{job="EtcdCluster"})
-              and on (namespace, cluster, pod) etcd_server_is_leader{job="EtcdCluster"} == 1
+            max by (namespace, cluster, etcd_cluster) (
+              sum by (namespace, cluster, etcd_cluster, pod) (etcd_network_known_peers{job="EtcdCluster"})
+              and on (namespace, cluster, etcd_cluster, pod) etcd_server_is_leader{job="EtcdCluster"} == 1
             )
-            or max by (namespace, cluster) (sum without (phase) (etcd_operator_cluster_members))
-            or count by (namespace, cluster) (up{job="EtcdCluster"})
+            or max by (namespace, cluster, etcd_cluster) (sum without (phase) (etcd_operator_cluster_members))
+            or count by (namespace, cluster, etcd_cluster) (up{job="EtcdCluster"})
           )
-          - sum by (namespace, cluster) (etcd_server_is_learner{job="EtcdCluster"})
+          - sum by (namespace, cluster, etcd_cluster) (etcd_server_is_learner{job="EtcdCluster"})
       - record: etcd_cluster:voters_with_leader:count
         expr: |
-          sum by (namespace, cluster) (
+          sum by (namespace, cluster, etcd_cluster) (
             etcd_server_has_leader{job="EtcdCluster"} * (1 - etcd_server_is_learner{job="EtcdCluster"})
           )
       # From the operator, or else from etcd.
       - record: etcd_cluster:failure_tolerance:min
         expr: |
-          min by (namespace, cluster) (etcd_operator_cluster_failure_tolerance)
+          min by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_failure_tolerance)
           or etcd_cluster:voters_with_leader:count{prometheus=""}
             - floor(etcd_cluster:voters:count{prometheus=""} / 2) - 1
       - record: etcd_cluster:database_size_bytes:max
-        expr: max by (namespace, cluster) (etcd_mvcc_db_total_size_in_bytes{job="EtcdCluster"})
+        expr: max by (namespace, cluster, etcd_cluster) (etcd_mvcc_db_total_size_in_bytes{job="EtcdCluster"})
       - record: etcd_cluster:quota_used:ratio
         expr: |
-          max by (namespace, cluster) (
+          max by (namespace, cluster, etcd_cluster) (
             etcd_mvcc_db_total_size_in_bytes{job="EtcdCluster"} / etcd_server_quota_backend_bytes{job="EtcdCluster"}
           )
       - record: etcd_cluster:proposals:rate5m
-        expr: max by (namespace, cluster) (rate(etcd_server_proposals_committed_total{job="EtcdCluster"}[5m]))
+        expr: |
+          max by (namespace, cluster, etcd_cluster) (rate(etcd_server_proposals_committed_total{job="EtcdCluster"}[5m]))
       - record: etcd_cluster:fsync_seconds:p99
         expr: |
-          max by (namespace, cluster) (
+          max by (namespace, cluster, etcd_cluster) (
             histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="EtcdCluster"}[5m]))
           )
       - record: etcd_cluster:blocked:max
-        expr: max by (namespace, cluster) (etcd_operator_cluster_blocked)
+        expr: max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_blocked)
       - record: etcd_cluster:backup_healthy:min
-        expr: min by (namespace, cluster) (etcd_operator_cluster_backup_healthy)
+        expr: min by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_backup_healthy)
 
   - name: etcd-clusters
     rules:
@@ -60,189 +66,212 @@ groups:
       - alert: EtcdQuorumLost
         expr: |
           (
-            min by (namespace, cluster) (etcd_operator_cluster_failure_tolerance) < 0
-            or max by (namespace, cluster) (etcd_server_has_leader{job="EtcdCluster"}) == 0
+            min by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_failure_tolerance) < 0
+            or max by (namespace, cluster, etcd_cluster) (etcd_server_has_leader{job="EtcdCluster"}) == 0
             or (
-              max by (namespace, cluster) (up{job="EtcdCluster"}) == 0
-              unless on (namespace, cluster) etcd_cluster:phase:max{prometheus="", phase=~"Running|Degraded"}
+              max by (namespace, cluster, etcd_cluster) (up{job="EtcdCluster"}) == 0
+              unless on (namespace, cluster, etcd_cluster)
+                etcd_cluster:phase:max{prometheus="", phase=~"Running|Degraded"}
             )
           )
-          unless on (namespace, cluster)
+          unless on (namespace, cluster, etcd_cluster)
             etcd_cluster:phase:max{prometheus="", phase=~"Creating|Restoring|Hibernated|Deleting"}
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no quorum and accepts no writes."
+          summary: "{{ $labels.namespace }}/{{ $labels.etcd_cluster }} has no quorum and accepts no writes."
       # A cluster of one member never has a failure tolerance.
       - alert: EtcdNoFailureTolerance
         expr: |
           etcd_cluster:failure_tolerance:min{prometheus=""} == 0
-          and on (namespace, cluster) etcd_cluster:voters:count{prometheus=""} > 1
-          unless on (namespace, cluster) etcd_cluster:phase:max{prometheus="", phase=~"Creating|Restoring"}
+          and on (namespace, cluster, etcd_cluster) etcd_cluster:voters:count{prometheus=""} > 1
+          unless on (namespace, cluster, etcd_cluster)
+            etcd_cluster:phase:max{prometheus="", phase=~"Creating|Restoring"}
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} loses its quorum if one more member fails."
+          summary: "{{ $labels.namespace }}/{{ $labels.etcd_cluster }} loses its quorum if one more member fails."
       # One alert for each member, so that the restarts of a rollout don't add up. A member whose Pod has no address
       # isn't a target: the last term finds it.
       - alert: EtcdMemberDown
         expr: |
           (
-            max by (namespace, cluster, pod) (up{job="EtcdCluster"}) == 0
-            or max by (namespace, cluster, pod) (etcd_server_has_leader{job="EtcdCluster"}) == 0
-            or etcd_cluster:voters:count{prometheus=""} > count by (namespace, cluster) (
-              up{job="EtcdCluster"} unless on (namespace, cluster, pod) etcd_server_is_learner{job="EtcdCluster"} == 1
+            max by (namespace, cluster, etcd_cluster, pod) (up{job="EtcdCluster"}) == 0
+            or max by (namespace, cluster, etcd_cluster, pod) (etcd_server_has_leader{job="EtcdCluster"}) == 0
+            or etcd_cluster:voters:count{prometheus=""} > count by (namespace, cluster, etcd_cluster) (
+              up{job="EtcdCluster"} unless on (namespace, cluster, etcd_cluster, pod)
+                etcd_server_is_learner{job="EtcdCluster"} == 1
             )
           )
-          unless on (namespace, cluster)
+          unless on (namespace, cluster, etcd_cluster)
             etcd_cluster:phase:max{prometheus="", phase=~"Creating|Restoring|Hibernated|Deleting"}
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: >-
-            A member of {{ $labels.namespace }}/{{ $labels.cluster }}
+            A member of {{ $labels.namespace }}/{{ $labels.etcd_cluster }}
             {{ with $labels.pod }}doesn't respond or has no leader: {{ . }}{{ else }}has no running Pod{{ end }}.
       - alert: EtcdBlocked
-        expr: max by (namespace, cluster, reason) (etcd_operator_cluster_blocked_reason{reason!="Paused"}) == 1
+        expr: |
+          max by (namespace, cluster, etcd_cluster, reason)
+            (etcd_operator_cluster_blocked_reason{reason!="Paused"}) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The operator is blocked for {{ $labels.namespace }}/{{ $labels.cluster }}: {{ $labels.reason }}."
+          summary: >-
+            The operator is blocked for {{ $labels.namespace }}/{{ $labels.etcd_cluster }}: {{ $labels.reason }}.
       # etcd's own counter includes planned moves, so it counts only if the operator was down for the whole time.
+      # `increase` extrapolates, so its result is rounded.
       - alert: EtcdLeaderFlapping
         expr: |
           (
-            sum by (namespace, cluster) (increase(etcd_operator_cluster_unplanned_leader_changes_total[15m]))
-            or max by (namespace, cluster) (increase(etcd_server_leader_changes_seen_total{job="EtcdCluster"}[15m]))
-          ) > 3.5
+            sum by (namespace, cluster, etcd_cluster)
+              (increase(etcd_operator_cluster_unplanned_leader_changes_total[15m]))
+            or max by (namespace, cluster, etcd_cluster)
+              (increase(etcd_server_leader_changes_seen_total{job="EtcdCluster"}[15m]))
+          ) + 0.5 > 4 # leaderChanges
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} keeps electing new leaders."
+          summary: "{{ $labels.namespace }}/{{ $labels.etcd_cluster }} keeps electing new leaders."
       - alert: EtcdSlowFsync
         expr: |
-          histogram_quantile(0.99, sum by (namespace, cluster, pod, le) (
+          histogram_quantile(0.99, sum by (namespace, cluster, etcd_cluster, pod, le) (
             rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="EtcdCluster"}[5m])
-          )) > 0.25
+          )) > 0.25 # fsyncSeconds
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.namespace }}/{{ $labels.pod }} needs over 250 ms for 1% of its writes."
+          summary: >-
+            The disk of {{ $labels.namespace }}/{{ $labels.pod }} needs over {{ $value | humanizeDuration }} for 1% of
+            its writes.
       # Members probe each other only a few times a minute, which is too rare for a higher quantile than the median.
       - alert: EtcdSlowPeers
         expr: |
-          max by (namespace, cluster, pod) (
+          max by (namespace, cluster, etcd_cluster, pod) (
             histogram_quantile(0.5, rate(etcd_network_peer_round_trip_time_seconds_bucket{job="EtcdCluster"}[5m]))
-          ) > 0.1
+          ) > 0.1 # peerRoundTripSeconds
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A round trip from {{ $labels.namespace }}/{{ $labels.pod }} to a peer takes over 100 ms."
+          summary: >-
+            A round trip from {{ $labels.namespace }}/{{ $labels.pod }} to a peer takes {{ $value | humanizeDuration }}.
       - alert: EtcdQuotaSoon
         expr: |
-          etcd_cluster:quota_used:ratio{prometheus=""} > 0.8
+          etcd_cluster:quota_used:ratio{prometheus=""} > 0.8 # quotaUsedRatio
           or (
-            etcd_cluster:quota_used:ratio{prometheus=""} > 0.5
-            and predict_linear(etcd_cluster:quota_used:ratio{prometheus=""}[1h], 4 * 3600) > 1
+            etcd_cluster:quota_used:ratio{prometheus=""} > 0.5 # quotaForecastRatio
+            and predict_linear(
+              etcd_cluster:quota_used:ratio{prometheus=""}[1h], 3600 * 4 # quotaForecastHours
+            ) > 1
           )
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The database of {{ $labels.namespace }}/{{ $labels.cluster }} is close to its quota."
+          summary: "The database of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} is close to its quota."
       # A claim has its member's name. Without the kubelet's metrics, the database and two log files are a lower bound.
       - alert: EtcdVolumeFull
         expr: |
-          max by (namespace, cluster) (
+          max by (namespace, cluster, etcd_cluster) (
             max by (namespace, pod) (label_replace(
               1 - kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes,
               "pod", "$1", "persistentvolumeclaim", "(.+)"
             ))
-            * on (namespace, pod) group_left (cluster) group by (namespace, cluster, pod) (up{job="EtcdCluster"})
-          ) > 0.9
+            * on (namespace, pod) group_left (cluster, etcd_cluster)
+              group by (namespace, cluster, etcd_cluster, pod) (up{job="EtcdCluster"})
+          ) > 0.9 # volumeUsedRatio
           or (etcd_cluster:database_size_bytes:max{prometheus=""} + 2 * 64e6)
-            / min by (namespace, cluster) (etcd_operator_cluster_volume_size_bytes > 0) > 0.9
+            / min by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_volume_size_bytes > 0)
+            > 0.9 # volumeUsedRatio
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "A volume of {{ $labels.namespace }}/{{ $labels.cluster }} is over 90% full."
+          summary: >-
+            A volume of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} is {{ $value | humanizePercentage }} full.
       - alert: EtcdAlarm
-        expr: max by (namespace, cluster, alarm) (etcd_operator_cluster_alarm) == 1
+        expr: max by (namespace, cluster, etcd_cluster, alarm) (etcd_operator_cluster_alarm) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has raised {{ $labels.alarm }} and rejects writes."
+          summary: >-
+            {{ $labels.namespace }}/{{ $labels.etcd_cluster }} has raised {{ $labels.alarm }} and rejects writes.
       # A repair takes less time than this. A backup also finds differences, without spec.maintenance.
       - alert: EtcdDataDiffers
         expr: |
-          max by (namespace, cluster) (
+          max by (namespace, cluster, etcd_cluster) (
             etcd_operator_cluster_data_differs == 1 or etcd_operator_cluster_warning{reason="MemberDataDiffers"} == 1
           )
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "The members of {{ $labels.namespace }}/{{ $labels.cluster }} have different data."
+          summary: "The members of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} have different data."
       - alert: EtcdDamagedMemberReplaced
-        expr: time() - max by (namespace, cluster) (etcd_operator_cluster_damaged_member_timestamp_seconds) < 86400
+        expr: |
+          time() - max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_damaged_member_timestamp_seconds)
+          < 3600 * 24 # damagedMemberHours
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "A member of {{ $labels.namespace }}/{{ $labels.cluster }} had damaged data and was replaced."
+          summary: "A member of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} had damaged data and was replaced."
       - alert: EtcdRunsFullRepeatedly
-        expr: max by (namespace, cluster) (etcd_operator_cluster_no_space_repairs) >= 2
+        expr: |
+          max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_no_space_repairs) >= 2 # noSpaceRepairs
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} keeps reaching its quota."
+          summary: "{{ $labels.namespace }}/{{ $labels.etcd_cluster }} keeps reaching its quota."
       - alert: EtcdDataRolledBack
-        expr: max by (namespace, cluster) (etcd_operator_cluster_data_rolled_back) == 1
+        expr: max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_data_rolled_back) == 1
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has older data than it had before."
+          summary: "{{ $labels.namespace }}/{{ $labels.etcd_cluster }} has older data than it had before."
       - alert: EtcdCertificateExpiry
         expr: |
-          min by (namespace, cluster, certificate) (etcd_operator_cluster_certificate_warning_timestamp_seconds)
+          min by (namespace, cluster, etcd_cluster, certificate)
+            (etcd_operator_cluster_certificate_warning_timestamp_seconds)
           <= time()
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: >-
-            The certificate {{ $labels.certificate }} of {{ $labels.namespace }}/{{ $labels.cluster }} expires soon.
+            The certificate {{ $labels.certificate }} of {{ $labels.namespace }}/{{ $labels.etcd_cluster }}
+            expires soon.
       - alert: EtcdConnectionsFail
-        expr: max by (namespace, cluster) (etcd_operator_cluster_members_failing_connections) > 0
+        expr: max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_members_failing_connections) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "New connections to members of {{ $labels.namespace }}/{{ $labels.cluster }} fail."
+          summary: "New connections to members of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} fail."
 
   - name: etcd-backups
     rules:
       # For all reasons of BackupHealthy that have no alert of their own.
       - alert: EtcdBackupFailed
         expr: |
-          max by (namespace, cluster, reason) (
+          max by (namespace, cluster, etcd_cluster, reason) (
             etcd_operator_cluster_backup_state{reason!~"BackedUp|NotTested|NoBackup|NotConfigured"}
           ) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Backups of {{ $labels.namespace }}/{{ $labels.cluster }} fail: {{ $labels.reason }}."
+          summary: "Backups of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} fail: {{ $labels.reason }}."
       - alert: EtcdBackupUntested
-        expr: max by (namespace, cluster) (etcd_operator_cluster_backup_state{reason="NotTested"}) == 1
+        expr: max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_backup_state{reason="NotTested"}) == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "No recent backup of {{ $labels.namespace }}/{{ $labels.cluster }} has passed a restore test."
+          summary: "No recent backup of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} has passed a restore test."
       # The range bridges restarts of the operator, which would start the 25 hours again.
       - alert: EtcdBackupNeverTaken
         expr: |
-          max by (namespace, cluster) (
+          max by (namespace, cluster, etcd_cluster) (
             max_over_time(etcd_operator_cluster_backup_state{reason=~"NoBackup|NotConfigured"}[5m])
           ) == 1
         for: 25h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.cluster }} has no backup."
+          summary: "{{ $labels.namespace }}/{{ $labels.etcd_cluster }} has no backup."
 
   - name: etcd-operator
     rules:
@@ -256,17 +285,19 @@ groups:
       # the operator hasn't observed since its start. Each shard has the operator's series of all the team's clusters.
       - alert: EtcdObservationStale
         expr: |
-          time() - max by (namespace, cluster) (etcd_operator_cluster_observed_timestamp_seconds) > 300
-          or max by (namespace, cluster) (etcd_operator_cluster_phase{phase="Unknown"}) == 1
+          time() - max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_observed_timestamp_seconds)
+            > 300 # observationAgeSeconds
+          or max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_phase{phase="Unknown"}) == 1
           or (
-            group by (namespace, cluster) (up{job="EtcdCluster"})
-            unless on (namespace, cluster) etcd_operator_cluster_observed_timestamp_seconds
+            group by (namespace, cluster, etcd_cluster) (up{job="EtcdCluster"})
+            unless on (namespace, cluster, etcd_cluster) etcd_operator_cluster_observed_timestamp_seconds
             and on () etcd_operator_leader == 1
           )
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The operator's view of {{ $labels.namespace }}/{{ $labels.cluster }} is missing or out of date."
+          summary: >-
+            The operator's view of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} is missing or out of date.
 
   # Only deploy/monitoring has this group: a shared Prometheus has targets that aren't ours.
   - name: stack

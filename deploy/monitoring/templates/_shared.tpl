@@ -1,18 +1,52 @@
 {{/* The parts that both charts have. Edit them in deploy/observability, and run `python -m deploy.render`. */}}
 
+{{/* Helm only reads `enabled` for the `condition` of a dependency. Takes the root. */}}
+{{- define "etcd-monitoring.observability.checkEnabled" -}}
+{{- if and (hasKey .Values "enabled") (not .Values.enabled) -}}
+  {{- fail (printf "enabled is false, but Helm installs %s anyway. Write `condition: %s.enabled` in the dependency of the parent chart, or remove the value." .Chart.Name .Chart.Name) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The text of rules.yaml with the user's thresholds. Takes `files`, the value `alerts` and its `path`. */}}
+{{- define "etcd-monitoring.observability.rules" -}}
+{{- $text := .files.Get "generated/rules.yaml" -}}
+{{- $known := list -}}
+{{- range regexFindAll "[0-9] # [a-zA-Z]+" $text -1 }}{{ $known = append $known (splitList " " . | last) | uniq }}{{ end -}}
+{{- range $name, $value := .alerts.thresholds -}}
+  {{- /* --set passes a fraction as a string. */ -}}
+  {{- $number := toString $value -}}
+  {{- $ratio := hasSuffix "Ratio" $name -}}
+  {{- if not (has $name $known) -}}
+    {{- fail (printf "%s.thresholds has %q, which is not a threshold. Write one of %s." $.path $name (join ", " $known)) -}}
+  {{- else if or (not (regexMatch "^(0|[1-9][0-9]*)(\\.[0-9]+)?(e[-+][0-9]+)?$" $number)) (le (float64 $number) 0.0) (and $ratio (gt (float64 $number) 1.0)) -}}
+    {{- $wanted := $ratio | ternary "a number above 0 and up to 1, such as 0.85 for 85%" "a number above 0, without a unit" -}}
+    {{- fail (printf "%s.thresholds.%s is %q. Write %s." $.path $name $number $wanted) -}}
+  {{- end -}}
+  {{- $text = regexReplaceAllLiteral (printf "[0-9.]+ # %s\\b" $name) $text (printf "%s # %s" $number $name) -}}
+{{- end -}}
+{{- regexReplaceAll "([0-9]) # [a-zA-Z]+" $text "${1}" -}}
+{{- end -}}
+
 {{/* The groups of a PrometheusRule. Takes `files`, the value `alerts`, its `path`, the groups to `skip`, and
 optionally the names of `exporters`. */}}
-{{- define "observability.groups" -}}
+{{- define "etcd-monitoring.observability.groups" -}}
 {{- $groups := list -}}
 {{- $names := list -}}
-{{- range (.files.Get "generated/rules.yaml" | fromYaml).groups -}}
+{{- range (include "etcd-monitoring.observability.rules" . | fromYaml).groups -}}
   {{- if not (has .name $.skip) -}}
     {{- $rules := list -}}
     {{- range $rule := .rules -}}
       {{- with .alert -}}
         {{- $names = append $names . -}}
         {{- $_ := set $rule "for" (get $.alerts.for . | default $rule.for) -}}
-        {{- $_ := set $rule.annotations "runbook_url" (printf "%s#%s" $.alerts.runbookUrl (lower .)) -}}
+        {{- $runbook := printf "kubectl etcd runbook %s" . -}}
+        {{- $why := "{{ with $labels.etcd_cluster }}\nWhat is wrong: kubectl etcd why {{ . }} -n {{ $labels.namespace }}{{ end }}" -}}
+        {{- $_ := set $rule.annotations "runbook" $runbook -}}
+        {{- $_ := set $rule.annotations "description" (printf "What to do: %s%s" $runbook $why) -}}
+        {{- /* The path is the default of 0.2.0, which no pager can open. */ -}}
+        {{- if not (has $.alerts.runbookUrl (list "" "docs/runbooks/Alerts.md")) -}}
+          {{- $_ := set $rule.annotations "runbook_url" (printf "%s#%s" $.alerts.runbookUrl (lower .)) -}}
+        {{- end -}}
         {{- $_ := set $rule "labels" (merge $rule.labels $.alerts.labels) -}}
       {{- end -}}
       {{- if contains "EXPORTER" .expr -}}
@@ -47,7 +81,7 @@ optionally the names of `exporters`. */}}
 {{- end -}}
 
 {{/* The selector and endpoint of the members' PodMonitor. Takes `files`, `keep`, and optionally a pattern `namespaces`. */}}
-{{- define "observability.members" -}}
+{{- define "etcd-monitoring.observability.members" -}}
 {{- $members := .files.Get "generated/members.yaml" | fromYaml -}}
 {{- range .keep -}}
   {{- if not (regexMatch "^([a-zA-Z0-9_:]|\\.[*+])+$" .) -}}
@@ -73,7 +107,7 @@ podMetricsEndpoints:
 {{- end -}}
 
 {{/* The endpoint of the operator's PodMonitor. With a pattern `namespaces`, it drops the clusters of all others. */}}
-{{- define "observability.operator" -}}
+{{- define "etcd-monitoring.observability.operator" -}}
 podMetricsEndpoints:
   - port: http
     interval: 15s
@@ -83,8 +117,9 @@ podMetricsEndpoints:
       - {action: replace, targetLabel: job, replacement: EtcdOperator}
       {{- /* Each shard needs the operator's view of its clusters. */}}
       - {action: replace, targetLabel: __tmp_disable_sharding, replacement: "true"}
-    {{- with .namespaces }}
     metricRelabelings:
+      {{- with .namespaces }}
       - {action: keep, sourceLabels: [cluster, namespace], regex: {{ printf ";.*|.+;(%s)" . | quote }}}
-    {{- end }}
+      {{- end }}
+      - {action: replace, targetLabel: etcd_cluster, sourceLabels: [cluster]}
 {{- end -}}

@@ -5,8 +5,11 @@
 {{- if and (.Capabilities.APIVersions.Has "apps/v1/Deployment") (not (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1/Prometheus")) -}}
   {{- fail "This Kubernetes has no Prometheus Operator. Install version 0.85 or later first." -}}
 {{- end -}}
-{{- if not (regexMatch "^[a-z][-a-z0-9]{0,29}$" .Release.Name) -}}
-  {{- fail (printf "The release's name %q is part of the names of Services and Pods. Write at most 30 letters, digits and -, with a letter first." .Release.Name) -}}
+{{- include "etcd-monitoring.observability.checkEnabled" . -}}
+{{- with .Values.fullnameOverride -}}
+  {{- if not (regexMatch $dns .) -}}
+    {{- fail (printf "fullnameOverride is %q. Write lower-case letters, digits and -." .) -}}
+  {{- end -}}
 {{- end -}}
 
 {{- range .Values.namespaces -}}
@@ -14,7 +17,7 @@
     {{- fail (printf "namespaces has %q. Write one namespace for each entry, in lower case, with * for any text: [shop, \"shop-*\"]." .) -}}
   {{- end -}}
 {{- end -}}
-{{- if not (regexMatch $dns .Values.operatorNamespace) -}}
+{{- if not (regexMatch $dns (include "etcd-monitoring.operatorNamespace" .)) -}}
   {{- fail (printf "operatorNamespace is %q. Write the namespace in which the etcd operator runs." .Values.operatorNamespace) -}}
 {{- end -}}
 
@@ -100,14 +103,14 @@
     {{- end -}}
   {{- end -}}
 {{- end -}}
-{{- include "stack.checkRoutes" (dict "routes" .Values.routes "receivers" $receivers) -}}
+{{- include "etcd-monitoring.checkRoutes" (dict "routes" .Values.routes "receivers" $receivers) -}}
 
 {{- /* Takes `routes` and the names of the `receivers`. A nested route without a receiver has that of its parent. */ -}}
-{{- define "stack.checkRoutes" -}}
+{{- define "etcd-monitoring.checkRoutes" -}}
   {{- range .routes -}}
     {{- if and (hasKey . "receiver") (not (has .receiver $.receivers)) -}}
       {{- fail (printf "A route has the receiver %q. Add a receiver with this name to receivers." .receiver) -}}
     {{- end -}}
-    {{- include "stack.checkRoutes" (dict "routes" .routes "receivers" $.receivers) -}}
+    {{- include "etcd-monitoring.checkRoutes" (dict "routes" .routes "receivers" $.receivers) -}}
   {{- end -}}
 {{- end -}}

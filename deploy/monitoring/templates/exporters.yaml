@@ -1,5 +1,5 @@
 {{- /* The scrape jobs of the exporters on EC2, in the format of Prometheus: a ScrapeConfig can't have an endpoint. */}}
-{{- define "stack.ec2" -}}
+{{- define "etcd-monitoring.ec2" -}}
 {{- range $exporter := .Values.exporters }}
 {{- with .ec2 }}
 - job_name: {{ quote $exporter.name }}
@@ -26,10 +26,10 @@
 {{- end }}
 {{- end }}
 
-{{- with include "stack.ec2" . }}
+{{- with include "etcd-monitoring.ec2" . }}
 apiVersion: v1
 kind: Secret
-{{ include "stack.metadata" (list $ "-ec2") }}
+{{ include "etcd-monitoring.metadata" (list $ "-ec2") }}
 stringData:
   jobs.yaml: |
     {{- trim . | nindent 4 }}
@@ -41,7 +41,7 @@ stringData:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-{{ include "stack.metadata" (list $ (printf "-exporter-%s" .name)) }}
+{{ include "etcd-monitoring.metadata" (list $ (printf "-exporter-%s" .name)) }}
 spec:
   namespaceSelector:
     matchNames: [{{ .namespace | default $.Release.Namespace | quote }}]

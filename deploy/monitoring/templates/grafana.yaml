@@ -2,13 +2,13 @@
 {{- $pods := list . "grafana" }}
 apiVersion: v1
 kind: ConfigMap
-{{ include "stack.metadata" (list . "-dashboards") }}
+{{ include "etcd-monitoring.metadata" (list . "-dashboards") }}
 data:
   {{- (.Files.Glob "generated/*.json").AsConfig | nindent 2 }}
 ---
 apiVersion: v1
 kind: ConfigMap
-{{ include "stack.metadata" (list . "-grafana") }}
+{{ include "etcd-monitoring.metadata" (list . "-grafana") }}
 data:
   datasources.yaml: |
     apiVersion: 1
@@ -17,7 +17,7 @@ data:
       - name: Prometheus{{ if . }} shard {{ . }}{{ end }}
         type: prometheus
         access: proxy
-        url: http://{{ $.Release.Name }}{{ include "stack.shard" . }}:9090
+        url: http://{{ include "etcd-monitoring.name" $ }}{{ include "etcd-monitoring.shard" . }}:9090
         isDefault: {{ eq . 0 }}
         jsonData: {timeInterval: 15s}
       {{- end }}
@@ -28,20 +28,20 @@ data:
 ---
 apiVersion: apps/v1
 kind: Deployment
-{{ include "stack.metadata" (list . "-grafana") }}
+{{ include "etcd-monitoring.metadata" (list . "-grafana") }}
 spec:
   selector:
     matchLabels:
-      {{- include "stack.pods" $pods | nindent 6 }}
+      {{- include "etcd-monitoring.pods" $pods | nindent 6 }}
   template:
     metadata:
       labels:
-        {{- include "stack.pods" $pods | nindent 8 }}
+        {{- include "etcd-monitoring.pods" $pods | nindent 8 }}
       {{- /* Grafana reads its data sources only when it starts. */}}
       annotations: {etcd-operator.dev/shards: {{ quote .Values.prometheus.shards }}}
     spec:
       automountServiceAccountToken: false
-      {{- include "stack.podSettings" . | nindent 6 }}
+      {{- include "etcd-monitoring.podSettings" . | nindent 6 }}
       containers:
         - name: grafana
           image: {{ printf "%s:%s" .Values.grafana.image .Values.grafana.version | quote }}
@@ -68,19 +68,19 @@ spec:
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: datasources
-          configMap: {name: {{ .Release.Name }}-grafana, items: [{key: datasources.yaml, path: datasources.yaml}]}
+          configMap: {name: {{ include "etcd-monitoring.name" . }}-grafana, items: [{key: datasources.yaml, path: datasources.yaml}]}
         - name: providers
-          configMap: {name: {{ .Release.Name }}-grafana, items: [{key: dashboards.yaml, path: dashboards.yaml}]}
+          configMap: {name: {{ include "etcd-monitoring.name" . }}-grafana, items: [{key: dashboards.yaml, path: dashboards.yaml}]}
         - name: dashboards
-          configMap: {name: {{ .Release.Name }}-dashboards}
+          configMap: {name: {{ include "etcd-monitoring.name" . }}-dashboards}
         - {name: data, emptyDir: {}}
         - {name: tmp, emptyDir: {}}
 ---
 apiVersion: v1
 kind: Service
-{{ include "stack.metadata" (list . "-grafana") }}
+{{ include "etcd-monitoring.metadata" (list . "-grafana") }}
 spec:
   selector:
-    {{- include "stack.pods" $pods | nindent 4 }}
+    {{- include "etcd-monitoring.pods" $pods | nindent 4 }}
   ports: [{name: web, port: 3000, targetPort: web}]
 {{- end }}

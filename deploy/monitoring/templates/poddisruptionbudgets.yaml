@@ -2,11 +2,11 @@
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-{{ include "stack.metadata" (list $ (printf "-%s" .)) }}
+{{ include "etcd-monitoring.metadata" (list $ (printf "-%s" .)) }}
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:
-      {{- include "stack.pods" (list $ .) | nindent 6 }}
+      {{- include "etcd-monitoring.pods" (list $ .) | nindent 6 }}
 {{- end }}

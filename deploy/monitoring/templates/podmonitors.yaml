@@ -1,7 +1,7 @@
-{{- $namespaces := include "stack.namespaces" . }}
+{{- $namespaces := include "etcd-monitoring.namespaces" . }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-{{ include "stack.metadata" (list . "-members") }}
+{{ include "etcd-monitoring.metadata" (list . "-members") }}
 spec:
   namespaceSelector:
     {{- if contains "*" $namespaces }}
@@ -10,27 +10,27 @@ spec:
     matchNames: {{ splitList "|" $namespaces | uniq | toJson }}
     {{- end }}
   {{- $members := dict "files" .Files "keep" (.Values.keepMetrics | default list) "namespaces" $namespaces }}
-  {{- include "observability.members" $members | nindent 2 }}
+  {{- include "etcd-monitoring.observability.members" $members | nindent 2 }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-{{ include "stack.metadata" (list . "-operator") }}
+{{ include "etcd-monitoring.metadata" (list . "-operator") }}
 spec:
   namespaceSelector:
-    matchNames: [{{ quote .Values.operatorNamespace }}]
+    matchNames: [{{ include "etcd-monitoring.operatorNamespace" . | quote }}]
   selector:
     matchLabels:
       app.kubernetes.io/name: etcd-operator
-  {{- include "observability.operator" (dict "namespaces" $namespaces) | nindent 2 }}
+  {{- include "etcd-monitoring.observability.operator" (dict "namespaces" $namespaces) | nindent 2 }}
 {{- range list "prometheus" "alertmanager" }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-{{ include "stack.metadata" (list $ (printf "-%s" .)) }}
+{{ include "etcd-monitoring.metadata" (list $ (printf "-%s" .)) }}
 spec:
   selector:
     matchLabels:
-      {{- include "stack.pods" (list $ .) | nindent 6 }}
+      {{- include "etcd-monitoring.pods" (list $ .) | nindent 6 }}
   podMetricsEndpoints:
     - port: web
       relabelings:

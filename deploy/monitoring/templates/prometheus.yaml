@@ -1,7 +1,7 @@
 {{- $pods := list . "prometheus" }}
 apiVersion: monitoring.coreos.com/v1
 kind: Prometheus
-{{ include "stack.metadata" (list . "") }}
+{{ include "etcd-monitoring.metadata" (list . "") }}
 spec:
   {{- with .Values.prometheus }}
   image: {{ printf "%s:%s" .image .version | quote }}
@@ -9,16 +9,16 @@ spec:
   replicas: {{ .replicas }}
   shards: {{ .shards }}
   {{- end }}
-  serviceAccountName: {{ .Release.Name }}-prometheus
+  serviceAccountName: {{ include "etcd-monitoring.name" . }}-prometheus
   scrapeInterval: 15s
   evaluationInterval: 15s
   {{- range list "podMonitorSelector" "ruleSelector" }}
   {{ . }}:
     matchLabels:
-      {{- include "stack.labels" $ | nindent 6 }}
+      {{- include "etcd-monitoring.labels" $ | nindent 6 }}
   {{- end }}
-  {{- if include "stack.ec2" . }}
-  additionalScrapeConfigs: {name: {{ .Release.Name }}-ec2, key: jobs.yaml}
+  {{- if include "etcd-monitoring.ec2" . }}
+  additionalScrapeConfigs: {name: {{ include "etcd-monitoring.name" . }}-ec2, key: jobs.yaml}
   {{- end }}
   {{- with .Values.awsCredentialsSecret }}
   containers:
@@ -27,19 +27,19 @@ spec:
   {{- end }}
   alerting:
     alertmanagers:
-      - {namespace: {{ .Release.Namespace | quote }}, name: {{ .Release.Name }}-alertmanager, port: web}
+      - {namespace: {{ .Release.Namespace | quote }}, name: {{ include "etcd-monitoring.name" . }}-alertmanager, port: web}
   {{- with .Values.externalLabels }}
   externalLabels: {{ toJson . }}
   {{- end }}
   {{- with .Values.remoteWrite }}
-  {{- $keep := dict "action" "keep" "sourceLabels" (list "__name__") "regex" (include "stack.aggregates" $) }}
+  {{- $keep := dict "action" "keep" "sourceLabels" (list "__name__") "regex" (include "etcd-monitoring.aggregates" $) }}
   remoteWrite:
     {{- range . }}
     - {{ toJson (hasKey . "writeRelabelConfigs" | ternary . (merge (dict "writeRelabelConfigs" (list $keep)) .)) }}
     {{- end }}
   {{- end }}
   retention: {{ int .Values.retentionDays }}d
-  retentionSize: {{ div (mul (include "stack.volumeGi" .) 1024 4) 5 }}MiB
+  retentionSize: {{ div (mul (include "etcd-monitoring.volumeGi" .) 1024 4) 5 }}MiB
   storage:
     volumeClaimTemplate:
       metadata: {name: data}
@@ -49,20 +49,20 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
-          requests: {storage: {{ include "stack.volumeGi" . }}Gi}
+          requests: {storage: {{ include "etcd-monitoring.volumeGi" . }}Gi}
   {{- /* There is no limit: a Prometheus that is killed for its memory needs even more to replay its log. */}}
   resources:
-    requests: {cpu: 50m, memory: {{ include "stack.memory" . }}}
-  {{- include "stack.podSettings" . | nindent 2 }}
-  {{- include "stack.spread" $pods | nindent 2 }}
+    requests: {cpu: 50m, memory: {{ include "etcd-monitoring.memory" . }}}
+  {{- include "etcd-monitoring.podSettings" . | nindent 2 }}
+  {{- include "etcd-monitoring.spread" $pods | nindent 2 }}
 {{- range until (int .Values.prometheus.shards) }}
 ---
 apiVersion: v1
 kind: Service
-{{ include "stack.metadata" (list $ (include "stack.shard" .)) }}
+{{ include "etcd-monitoring.metadata" (list $ (include "etcd-monitoring.shard" .)) }}
 spec:
   selector:
-    {{- include "stack.pods" $pods | nindent 4 }}
+    {{- include "etcd-monitoring.pods" $pods | nindent 4 }}
     operator.prometheus.io/shard: {{ quote . }}
   {{- /* Replicas scrape at different moments, so a graph would change with each refresh. */}}
   sessionAffinity: ClientIP

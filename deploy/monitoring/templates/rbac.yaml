@@ -1,18 +1,18 @@
 apiVersion: v1
 kind: ServiceAccount
-{{ include "stack.metadata" (list . "-prometheus") }}
+{{ include "etcd-monitoring.metadata" (list . "-prometheus") }}
   {{- with .Values.prometheus.serviceAccountAnnotations }}
   annotations: {{ toJson . }}
   {{- end }}
 
 {{- /* The namespaces in which Prometheus lists Pods. "" stands for all. */}}
-{{- $namespaces := concat (list .Release.Namespace .Values.operatorNamespace) (.Values.namespaces | default list) }}
+{{- $namespaces := concat (list .Release.Namespace (include "etcd-monitoring.operatorNamespace" .)) (.Values.namespaces | default list) }}
 {{- range .Values.exporters }}{{ $namespaces = append $namespaces (.namespace | default $.Release.Namespace) }}{{ end }}
-{{- if contains "*" (include "stack.namespaces" .) }}{{ $namespaces = list .Release.Namespace "" }}{{ end }}
-{{- $name := printf "etcd-monitoring:%s:%s" .Release.Namespace .Release.Name }}
+{{- if contains "*" (include "etcd-monitoring.namespaces" .) }}{{ $namespaces = list .Release.Namespace "" }}{{ end }}
+{{- $name := printf "etcd-monitoring:%s:%s" .Release.Namespace (include "etcd-monitoring.name" .) }}
 {{- range uniq $namespaces }}
 {{- $kind := empty . | ternary "ClusterRole" "Role" }}
-{{- $metadata := dict "name" $name "labels" (include "stack.labels" $ | fromYaml) }}
+{{- $metadata := dict "name" $name "labels" (include "etcd-monitoring.labels" $ | fromYaml) }}
 {{- if . }}{{ $_ := set $metadata "namespace" . }}{{ end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -29,5 +29,5 @@ kind: {{ $kind }}Binding
 metadata: {{ toJson $metadata }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: {{ $kind }}, name: {{ quote $name }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $.Release.Name }}-prometheus, namespace: {{ quote $.Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ include "etcd-monitoring.name" $ }}-prometheus, namespace: {{ quote $.Release.Namespace }}}
 {{- end }}

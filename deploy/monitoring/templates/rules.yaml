@@ -5,17 +5,17 @@
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-{{ include "stack.metadata" (list . "-etcd") }}
+{{ include "etcd-monitoring.metadata" (list . "-etcd") }}
 spec:
   groups:
-    {{- include "observability.groups" (dict "files" .Files "alerts" .Values.alerts "path" "alerts" "skip" list "exporters" $exporters) | nindent 4 }}
+    {{- include "etcd-monitoring.observability.groups" (dict "files" .Files "alerts" .Values.alerts "path" "alerts" "skip" list "exporters" $exporters) | nindent 4 }}
 
 {{- /* The Prometheus Operator ignores a whole PrometheusRule if it has an error, so each group gets its own. */}}
 {{- range $number, $group := .Values.ruleGroups }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-{{ include "stack.metadata" (list $ (printf "-group-%d" $number)) }}
+{{ include "etcd-monitoring.metadata" (list $ (printf "-group-%d" $number)) }}
 spec:
   groups: [{{ toJson $group }}]
 {{- end }}

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-ORDERS = {"namespace": "shop", "cluster": "orders"}
+ORDERS = {"namespace": "shop", "cluster": "orders", "etcd_cluster": "orders"}
 LONG = 1600
 """Minutes for which a constant series lasts: longer than any alert waits."""
 

@@ -119,6 +119,49 @@ def test_the_policy_of_an_exporter_leaves_out_members_that_its_selector_matches(
     assert (selector | {"app.kubernetes.io/managed-by": "Helm"}).get(term["key"]) not in term["values"]
 
 
+@pytest.mark.parametrize(
+    ("values", "needed"),
+    [
+        ({"exporters": [MACHINES]}, True),
+        ({"remoteWrite": [{"url": "https://metrics.example.com", "sigv4": {}}]}, True),
+        ({"exporters": [MACHINES], "awsCredentialsSecret": "aws"}, False),
+        ({"exporters": [API], "remoteWrite": [{"url": "https://metrics.example.com"}]}, False),
+    ],
+)
+def test_the_policy_opens_the_addresses_of_aws_credentials_only_if_they_are_needed(stack, values, needed):
+    rules = stack(networkPolicy={"egress": True}, **values)["NetworkPolicy/team-prometheus"]["spec"]["egress"]
+    opened = [peer["ipBlock"]["cidr"] for rule in rules if {"port": 80} in rule["ports"] for peer in rule["to"]]
+    assert opened == ["169.254.169.254/32", "fd00:ec2::254/128", "169.254.170.23/32", "fd00:ec2::23/128"] * needed
+
+
+def test_the_policy_opens_the_dns_of_openshift_and_the_port_of_an_endpoint_of_ec2(stack):
+    exporter = {**MACHINES, "ec2": {**MACHINES["ec2"], "endpoint": "https://ec2.example.com:8773/cloud"}}
+    objects = stack(networkPolicy={"egress": True}, exporters=[exporter])
+    rules = objects["NetworkPolicy/team-prometheus"]["spec"]["egress"]
+    dns = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "openshift-dns"}}}
+    assert {"to": [dns], "ports": [{"port": 5353, "protocol": "UDP"}, {"port": 5353}]} in rules
+    assert {"ports": [{"port": 8773}]} in rules
+
+
+@pytest.mark.parametrize(
+    ("option", "ids"),
+    [
+        ("--set=clusters=1", {"runAsUser": 65532, "runAsGroup": 65532, "fsGroup": 65532}),
+        ("--api-versions=security.openshift.io/v1", {}),
+        ("--set=namespaceAssignsUser=true", {}),
+        ("--set=podSecurityContext.runAsUser=7,podSecurityContext.fsGroup=null", {"runAsUser": 7, "runAsGroup": 65532}),
+    ],
+)
+def test_pods_have_no_fixed_user_where_the_namespace_assigns_one(helm, option, ids):
+    text = helm.helm("template", "team", str(STACK), "--kube-version=1.31.0", "--set=grafana.enabled=true", option)
+    objects = list(filter(None, yaml.load_all(text, yaml.CSafeLoader)))
+    grafana = one(objects, "Deployment")["spec"]["template"]
+    for each in (one(objects, "Prometheus"), one(objects, "Alertmanager"), grafana):
+        assert each["spec"]["securityContext"] == {
+            "runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}, **ids,
+        }  # fmt: skip
+
+
 def test_no_network_policy_isolates_a_pod_unasked(stack):
     assert not [key for key in stack(exporters=[API]) if "NetworkPolicy" in key]
 
@@ -162,6 +205,20 @@ def test_alerts_can_be_disabled_delayed_and_labelled(stack):
     assert (found["EtcdMemberDown"]["for"], found["EtcdQuorumLost"]["for"]) == ("1h30m", "1m")
     assert found["EtcdQuorumLost"]["labels"] == {"severity": "critical", "team": "shop"}
     assert found["EtcdQuorumLost"]["annotations"]["runbook_url"] == "https://wiki.example.com/etcd#etcdquorumlost"
+
+
+def test_values_of_an_earlier_release_give_the_default_thresholds_and_no_dead_link(stack):
+    earlier = {"thresholds": None, "runbookUrl": "docs/runbooks/Alerts.md"}
+    found = alerts(stack(alerts=earlier)["PrometheusRule/team-etcd"])
+    assert found == alerts(stack()["PrometheusRule/team-etcd"])
+    for name, rule in found.items():
+        assert rule["annotations"]["runbook"] == f"kubectl etcd runbook {name}"
+        assert "runbook_url" not in rule["annotations"]
+
+
+def test_the_operators_chart_takes_a_threshold_from_the_command_line(helm):
+    objects = helm.template("--set", "monitoring.enabled=true,monitoring.alerts.thresholds.fsyncSeconds=0.5")
+    assert alerts(one(objects, "PrometheusRule"))["EtcdSlowFsync"]["expr"].endswith("> 0.5\n")
 
 
 @pytest.mark.parametrize(
@@ -238,6 +295,11 @@ def test_the_settings_of_pods_reach_all_programs(stack):
         ({"keepMetrics": ["etcd_(snap"]}, "Write the name of a metric"),
         ({"alerts": {"disabled": ["MemberDown"]}}, "Write one of EtcdQuorumLost, "),
         ({"alerts": {"for": {"EtcdMemberDown": 10}}}, "Write a duration such as 90s"),
+        ({"alerts": {"thresholds": {"EtcdSlowFsync": 1}}}, "Write one of leaderChanges, fsyncSeconds, "),
+        ({"alerts": {"thresholds": {"fsyncSeconds": "250ms"}}}, "Write a number above 0, without a unit"),
+        ({"alerts": {"thresholds": {"noSpaceRepairs": 0}}}, "Write a number above 0"),
+        ({"alerts": {"thresholds": {"quotaUsedRatio": 85}}}, "such as 0.85 for 85%"),
+        ({"fullnameOverride": "My Team"}, "Write lower-case letters"),
         ({"alerts": {"labels": {"my-team": "a"}}}, "Write a name of letters, digits and _"),
         ({"externalLabels": {"my-team": "a"}}, "Write a name of letters, digits and _"),
         ({"ruleGroups": [{"name": "a", "rules": []}] * 2}, "Rename one"),

@@ -8,9 +8,13 @@ import pytest
 import yaml
 
 from deploy.render import CHART, OBSERVABILITY, ROOT, STACK, shared
+from e2e.cluster import versions
+from e2e.cluster.builds import MODULES
+from e2e.support.dashboards import DASHBOARDS
 
 RULES = (OBSERVABILITY / "rules.yaml").read_text()
 ALERTS = [rule for group in yaml.safe_load(RULES)["groups"] for rule in group["rules"] if "alert" in rule]
+VALUES = yaml.safe_load((STACK / "values.yaml").read_text())
 GUIDE = (ROOT / "docs" / "guides" / "monitoring.md").read_text()
 
 
@@ -45,4 +49,30 @@ def test_the_stack_has_the_version_of_the_operator():
 
 def test_the_schema_of_the_stack_has_the_values_of_values_yaml():
     schema = json.loads((STACK / "values.schema.json").read_text())
-    assert schema["properties"].keys() - {"global"} == yaml.safe_load((STACK / "values.yaml").read_text()).keys()
+    assert schema["properties"].keys() - {"global", "enabled"} == VALUES.keys()
+
+
+def test_the_stack_installs_the_versions_that_its_scenario_runs():
+    assert VALUES["prometheus"]["version"] == f"v{versions.PROMETHEUS}"
+    assert VALUES["alertmanager"]["version"] == f"v{versions.ALERTMANAGER}"
+    _, minor, patch = versions.PROMETHEUS.split(".")
+    assert f"/prometheus v0.3{minor}.{patch}\n" in (MODULES / "prometheus" / "go.mod").read_text()
+
+
+def test_the_rules_both_charts_and_the_guide_have_the_same_thresholds():
+    defaults = {(name, float(number)) for number, name in re.findall(r"([\d.]+) # (\w+)", RULES)}
+    operator = yaml.safe_load((CHART / "values.yaml").read_text())["monitoring"]
+    assert defaults == VALUES["alerts"]["thresholds"].items() == operator["alerts"]["thresholds"].items()
+    assert [name for name, number in defaults if f"| `{name}` | {number:g} |" not in GUIDE] == []
+
+
+def test_each_graph_shows_its_legend():
+    graphs = [panel for board in DASHBOARDS for panel in board["panels"] if panel["type"] == "timeseries"]
+    assert {panel["options"]["legend"]["showLegend"] for panel in graphs} == {True}
+
+
+def test_nothing_tells_clusters_apart_by_the_label_cluster_alone():
+    queries = [panel["targets"][0] for board in DASHBOARDS for panel in board["panels"]]
+    variables = [each["query"] for board in DASHBOARDS for each in board["templating"]["list"]]
+    rules = yaml.safe_load(RULES)
+    assert re.findall(r".{20}(?<![\w$])cluster\b(?!, etcd_cluster)", str([queries, variables, rules])) == []

@@ -30,6 +30,7 @@ def test_the_chart_has_the_same_version_as_the_operator() -> None:
 def test_the_schema_of_the_values_has_the_same_fields_as_values_yaml() -> None:
     schema = json.loads((CHART / "values.schema.json").read_text())
     assert schema["properties"].pop("global"), "Helm adds `global` to the values of a subchart"
+    assert schema["properties"].pop("enabled"), "a parent chart sets `enabled` for its condition"
     assert _differences(schema, yaml.safe_load((CHART / "values.yaml").read_text())) == []
 
 
