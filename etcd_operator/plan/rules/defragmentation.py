@@ -178,9 +178,9 @@ def repair_no_space(state: ClusterState) -> Plan | None:
 
 
 def await_round(state: ClusterState) -> Plan | None:
-    """Report what a round waits for, unless a member has a problem, which is reported instead."""
+    """Report what a round waits for. If a member has a problem, that is reported instead, unless a user is waiting."""
     membership, running = state.membership, state.record.maintenance.running
-    if any(pod.problem is not None for pod in state.observed.pods.values()):
+    if not space.request(state) and any(pod.problem is not None for pod in state.observed.pods.values()):
         return None
     if running is not None and running.turn is not None:
         return wait(state, _ACTION, f"waiting for {running.turn.member} to defragment and start", soon=True)

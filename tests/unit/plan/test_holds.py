@@ -7,6 +7,7 @@ import pytest
 
 from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.observation import Cause, Problem
 from etcd_operator.plan import planner, unsaved
 from etcd_operator.plan.check import checked
 from etcd_operator.plan.holds import FORBIDDEN, Emergency, Operation, emergencies
@@ -26,7 +27,7 @@ from etcd_operator.record import Removal, RemovalCause, Rollback
 from etcd_operator.resources.ca_change import Start
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import DEFRAGMENT, serving_label, traffic_stop
-from tests.builders import IDENTITY, NOW, START_CHECK, a_meta, with_record
+from tests.builders import IDENTITY, NOW, START_CHECK, a_meta, having, not_responding, with_record
 from tests.unit.plan.decide import ENTROPY, cluster_state, decide, with_state
 from tests.unit.plan.in_place import CHOSEN, PREPARED, in_phase, starting
 from tests.unit.plan.maintained import AGREED, CALM, A, B, C, all_report, changed, recorded
@@ -168,3 +169,9 @@ def test_the_manual_has_the_same_table():
     for operation in Operation:
         cells = ("waits" if operation in FORBIDDEN[each] else "" for each in Emergency)
         assert f"| {' | '.join((operation.value, *cells))} |".replace("|  ", "| ") in page
+
+
+def test_a_requested_defragmentation_says_that_it_waits_for_a_member_that_crashes():
+    crashing = replace(CALM.pods[B], running=False, problem=Problem(Cause.CRASHING, "it exits"))
+    plan = decide(annotated(having(not_responding(CALM, B), crashing), DEFRAGMENT))
+    assert "the defragmentation waits: a member isn't healthy" in plan.message
