@@ -36,7 +36,7 @@ def members_job(objects, etcd):
 @pytest.mark.parametrize("version", each_etcd(MINOR_VERSIONS))
 def test_a_member_of_seven_has_at_most_400_series_and_all_that_rules_and_dashboards_use(stack, version, tmp_path):
     texts = [(OBSERVABILITY / "rules.yaml").read_text(), str(dashboards.DASHBOARDS)]
-    used = set(re.findall(r"\b(?:etcd_(?!operator|cluster:)|grpc_server_|process_)\w+", " ".join(texts)))
+    used = set(re.findall(r"\b(?:etcd_(?!operator|cluster\b)|grpc_server_|process_)\w+", " ".join(texts)))
     if version == "3.5":
         used.remove("etcd_network_known_peers")  # the rules work without it
     with etcd_process.running(version, tmp_path, size=7) as etcd:
