@@ -165,3 +165,10 @@ def test_the_list_marks_releases_with_a_known_defect(capsys, version, auth, defe
     status.show_many(FakeKube(), [health], None, everywhere=True)
     assert (f"{version} (known defect)" in capsys.readouterr().out) is bool(defects)
     assert len(status.summary(health)["knownDefects"]) == defects
+
+
+def test_members_that_accept_no_new_connections_need_a_user_although_their_metrics_ports_answer():
+    found = objects()
+    degraded = next(each for each in found["EtcdCluster"]["status"]["conditions"] if each["type"] == "Degraded")
+    degraded.update(status="True", reason="ConnectionsFail", message="new connections fail")
+    assert [(each.reason, each.urgent) for each in findings(a_health(found))] == [("ConnectionsFail", True)]
