@@ -58,7 +58,7 @@ def test_each_flag_is_listed_with_its_default():
 
 
 def test_each_label_and_annotation_is_listed():
-    """Keys that only the first release wrote belong on the page on upgrades."""
+    """Keys that only the first release wrote belong on the migration page."""
     modules = [path for path in (ROOT / "etcd_operator").rglob("*.py") if path.parent.name != "format1"]
     source = "".join(path.read_text() for path in modules)
     used = {f"{GROUP}/{name}" for name in re.findall(rf'"(?:\{{GROUP\}}|{re.escape(GROUP)})/([a-z-]+)"', source)}

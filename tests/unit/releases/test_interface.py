@@ -36,7 +36,7 @@ def test_no_resource_value_metric_alert_dashboard_command_flag_or_exit_code_is_g
 def test_no_condition_phase_reason_or_step_is_gone(release, current):
     gone = {word.split()[1] for word in set(release.read("interface.json")["words"]) - set(current["words"])}
     if release == FORMAT_1:
-        page = (ROOT / "docs" / "upgrades.md").read_text()
+        page = (ROOT / "docs" / "migrate-from-0.1.md").read_text()
         gone = {word for word in gone if f"`{word}` →" not in page}
         gone -= {"Quorate", "NodeRepair", "NodesWatched"}  # still written: test_cluster.py
     assert gone == set()
