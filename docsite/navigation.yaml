@@ -1,9 +1,13 @@
 # The site's navigation, by task. A pattern takes the pages that no other entry names, so new pages need no entry.
 nav:
   - Overview: index.md
+  - Comparison: comparison.md
   - Install:
       - install.md
+      - guides/production.md
+      - guides/sizing.md
       - upgrades.md
+      - migrate-from-0.1.md
       - guides/gitops.md
       - guides/platforms.md
   - Use and operate:

@@ -7,7 +7,7 @@ import pytest
 
 from docsite.__main__ import HERE, build
 
-NAMED = re.findall(r"[\w/]+\.md", (HERE / "navigation.yaml").read_text())
+NAMED = re.findall(r"\w[\w/.-]*\.md", (HERE / "navigation.yaml").read_text())
 """The pages that the navigation names."""
 MATCHED = ("guides/new.md", "runbooks/New.md", "reference/new.md", "concepts/new.md", "adr/0099-new.md", "new.md")
 INDEX = """\
