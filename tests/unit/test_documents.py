@@ -51,12 +51,16 @@ def test_each_local_link_points_to_an_existing_file(document: Path) -> None:
     assert [link for link in local if not (document.parent / link).exists()] == []
 
 
-def test_the_readme_links_to_each_page():
-    """Runbooks and design decisions have an index of their own. index.md is the first page of the site."""
-    pages = [page for page in ROOT.glob("docs/**/*.md") if page.parent.name not in {"adr", "runbooks"}]
-    pages.remove(ROOT / "docs" / "index.md")
-    readme = (ROOT / "README.md").read_text()
-    assert [page for page in pages if f"]({page.relative_to(ROOT)})" not in readme] == []
+def test_the_production_checklist_shows_the_example():
+    page = (ROOT / "docs" / "guides" / "production.md").read_text()
+    _, example = (ROOT / "deploy" / "examples" / "production.yaml").read_text().split("\n", 1)
+    assert f"```yaml\n{example}```" in page
+
+
+def test_each_page_is_in_the_navigation_of_the_site():
+    entries = re.findall(r"[\w/*.-]+\.md", (ROOT / "docsite" / "navigation.yaml").read_text())
+    reached = {page for entry in entries for page in (ROOT / "docs").glob(entry)}
+    assert reached == set(ROOT.glob("docs/**/*.md"))
 
 
 @pytest.mark.parametrize("adr", sorted((ROOT / "docs" / "adr").glob("0*.md")), ids=lambda path: path.stem)
