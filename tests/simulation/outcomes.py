@@ -103,11 +103,11 @@ def _as_specified(world: World) -> None:
         require(world, right, f"the volume of {member} doesn't have StorageClass {asked.storage_class_name}")
 
 
-def replaced(count: int, *, members: int = 3) -> Callable[[World], None]:
+def replaced(count: int, *, members: int = 3, kept: int = 0) -> Callable[[World], None]:
     """Return a check: the cluster is healthy, and exactly `count` of all members that it ever had were removed."""
 
     def end(world: World) -> None:
-        healthy(members)(world)
+        healthy(members, kept=kept)(world)
         left = [name for name in world.history.named if name not in world.members]
         require(world, len(left) == count, f"{left} were replaced, expected {count}")
 

@@ -73,7 +73,9 @@ def check_call(world: World, call: Call | Change, *, late: bool) -> None:
 
 def _has_another_cause(world: World, call: Call) -> bool:
     """Return whether a Secret of applications changes because of a user's request or its age, and not of a restore."""
-    if call.kind is not Kind.SECRET or world.cluster is None or (call.name.endswith("-ca") and world.record.is_fenced):
+    if call.kind is not Kind.SECRET or world.cluster is None:
+        return False
+    if call.name.endswith("-ca") and world.record.is_fenced and _replaces_key(world, call):
         return False
     tls = world.cluster["spec"]["tls"]
     has_own = bool({"clientCASecretName", "serverSecretName"} & tls.keys())
@@ -84,6 +86,12 @@ def _has_another_cause(world: World, call: Call) -> bool:
     )
     changed = world.cluster["metadata"]["generation"] > 1 and world.record.in_place is None
     return requested or in_rotation or changed or world.server.now - created > timedelta(days=7)
+
+
+def _replaces_key(world: World, call: Call) -> bool:
+    """Return whether a CA gets another key or is deleted. A renewal doesn't wait for a restore."""
+    before = world.server.get(call.kind, call.namespace, call.name)["data"]["tls.key"]
+    return call.verb is not Verb.PATCH or call.body.get("data", {}).get("tls.key", before) != before
 
 
 def check_always(world: World) -> None:

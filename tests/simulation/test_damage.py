@@ -3,6 +3,7 @@
 import pytest
 
 from etcd_operator.resources.kinds import Kind
+from tests.simulation.actual_state import actual_state
 from tests.simulation.scenario import NAMESPACE
 from tests.simulation.walk import truth
 from tests.simulation.walk.cluster import new_cluster
@@ -168,3 +169,18 @@ def test_a_restore_asks_before_it_takes_a_long_removed_volume_instead_of_a_damag
         cluster.world.server.delete(Kind.CLAIM, NAMESPACE, name)
     after(cluster, "create cluster", "settle", ("restore", "printed"), "settle")
     assert "older than the damaged data" in restore_status(cluster)["message"]
+
+
+def test_a_member_that_was_just_promoted_starts_although_it_fails_the_initial_check():
+    cluster = after(new_cluster(replicas=1), ("replicas", 3), "learner runs", ("damage", "learner"))
+    cluster.until(lambda world: len(actual_state(world).voters) == 2)
+    after(cluster, "power cut", "settle")
+    assert "NoQuorum" not in cluster.reasons
+    cluster.recover()
+
+
+def test_the_claim_of_a_learner_that_is_given_up_in_doubt_is_kept():
+    cluster = after(new_cluster(replicas=1), ("replicas", 3), "learner runs", ("damage", "leader"), ("container", 0))
+    (learner,) = (process.member for process in cluster.world.etcd.processes.values() if process.learns)
+    cluster.settle()
+    assert learner in good_volumes(cluster)

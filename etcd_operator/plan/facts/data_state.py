@@ -21,7 +21,9 @@ def may_have_data(state: ClusterState, member: str) -> bool:
     claim = state.observed.claims.get(member)
     if claim is None or not claim.bound:
         return False
-    return CLUSTER_ID in claim.meta.labels or bootstrap_disabled(state, member) or not state.record.accepts_clients
+    pod = state.observed.pods.get(member)
+    has_run = CLUSTER_ID in claim.meta.labels or bootstrap_disabled(state, member) or bool(pod and pod.etcd_has_run)
+    return has_run or not state.record.accepts_clients
 
 
 def verdicts(state: ClusterState) -> dict[str, Verdict]:

@@ -50,11 +50,12 @@ def record_hashes(state: ClusterState) -> Plan | None:
 def _record_members(state: ClusterState) -> Plan | None:
     """Record members that may have received the leader's database, and those that fail etcd's own check.
 
-    That check also fails for a healthy member whose peer is damaged. So such a member starts without it.
+    That check also fails for a healthy member whose peer is damaged. So such a member starts without it. A joining
+    member counts, because it may have been promoted, and the quorum may need it.
     """
     record, before, pods = state.record, state.record.maintenance.hashes, state.observed.pods
-    failing = {name for name in record.voters if name in pods and pods[name].fails_initial_check}
-    unchecked = tuple(name for name in record.voters if name in failing or name in before.unchecked)
+    failing = {name for name in record.all_members if name in pods and pods[name].fails_initial_check}
+    unchecked = tuple(name for name in record.all_members if name in failing or name in before.unchecked)
     compared = () if failing - {*before.unchecked} else before.compared
     trusted = tuple(name for name in before.trusted if name not in state.observed.findings.lagging)
     why = f"{', '.join(unchecked)} starts without etcd's check of its data, and the operator compares the hashes"
