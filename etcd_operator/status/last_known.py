@@ -144,7 +144,9 @@ class LastKnownState:
         run = record.in_place
         is_tentative = not record.accepts_clients or (run is not None and run.phase is InPlacePhase.CANCELLING)
         for name, view in observed.etcd.views.items():
-            if isinstance(view.status, Unknown) or is_tentative or name in record.superseded:
+            # A removed member may still run with the writes that a user has given up.
+            is_given_up = name in record.superseded or bool(record.accepted_rollback and name not in record.all_members)
+            if isinstance(view.status, Unknown) or is_tentative or is_given_up:
                 continue
             found = self.last.get(name)
             seen = KnownRevision(name, view.status.revision, observed.at, record.cluster_id, record.accepted_rollback)

@@ -66,3 +66,8 @@ def test_what_an_accepted_rollback_gives_up_does_not_depend_on_the_clock(hours):
     accepted = replace(with_record(HIGH, rollback=replace(ACCEPTED, accepted_at=at)), at=NOW)
     assert expected(HIGH, of=accepted) is None
     assert expected(HIGH, reporting(accepted, A, revision=5), of=accepted) == 5
+
+
+def test_a_removed_member_that_still_runs_does_not_bring_back_what_was_given_up():
+    accepted = with_record(HIGH, rollback=replace(ACCEPTED, held=()), voters=(A,))
+    assert expected(HIGH, accepted) == 1
