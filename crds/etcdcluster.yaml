@@ -143,31 +143,6 @@ spec:
                   fieldPath: .storage.size
                   message: >-
                     this is less than etcd needs for its log and the smallest database: use 1Gi or more
-                # Only for new clusters. Existing ones, and those that are created again after a disaster, get the warning
-                # VolumeTooSmall.
-                - rule: >-
-                    oldSelf.hasValue() ||
-                    has(self.bootstrap) && (has(self.bootstrap.restore) ||
-                    has(self.bootstrap.replaces) && size(self.bootstrap.replaces) > 0) ||
-                    !isQuantity(string(self.storage.size)) || string(self.etcd.quota) != 'auto' ||
-                    quantity(string(self.storage.size)).isLessThan(quantity('32Mi')) ||
-                    !quantity(string(self.storage.size)).isLessThan(quantity('1Gi'))
-                  optionalOldSelf: true
-                  fieldPath: .storage.size
-                  message: >-
-                    etcd's log alone takes up to 512Mi, and a member crashes when its volume is full: use 1Gi or more
-                - rule: >-
-                    oldSelf.hasValue() ||
-                    has(self.bootstrap) && (has(self.bootstrap.restore) ||
-                    has(self.bootstrap.replaces) && size(self.bootstrap.replaces) > 0) ||
-                    !isQuantity(string(self.storage.size)) || !isQuantity(string(self.etcd.quota)) ||
-                    !quantity(string(self.storage.size)).isGreaterThan(quantity(string(self.etcd.quota))) ||
-                    !quantity(string(self.storage.size)).sub(quantity(string(self.etcd.quota))).isLessThan(quantity('768Mi'))
-                  optionalOldSelf: true
-                  fieldPath: .storage.size
-                  message: >-
-                    etcd's log needs at least 768Mi beside the quota, and a member crashes when its volume is full: use
-                    twice etcd.quota plus 512Mi and at least 1Gi, or etcd.quota: auto
                 - rule: >-
                     !has(self.resources.limits) || !has(self.resources.limits.memory) ||
                     !isQuantity(string(self.resources.limits.memory)) || !isQuantity(string(self.resources.requests.memory)) ||
@@ -420,8 +395,8 @@ spec:
                   properties:
                     size:
                       description: |-
-                        The size of the volume, at least 1Gi with the automatic quota. It can be increased. Twice the
-                        quota plus 512Mi leaves space for logs and snapshots.
+                        The size of the volume, preferably 1Gi or more. It can be increased. Twice the quota plus
+                        512Mi leaves space for logs and snapshots.
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                       default: 8Gi
@@ -908,6 +883,13 @@ spec:
                 service:
                   description: How the client Service is exposed. Without this field, your own edits of the Service stay.
                   type: object
+                  x-kubernetes-validations:
+                    - rule: "!has(self.loadBalancerClass) || self.type == 'LoadBalancer'"
+                      fieldPath: .loadBalancerClass
+                      message: "only a load balancer has a class: set type: LoadBalancer, or remove it"
+                    - rule: "!has(self.nodePort) || self.type != 'ClusterIP'"
+                      fieldPath: .nodePort
+                      message: "a ClusterIP Service has no node port: set type: NodePort or LoadBalancer, or remove it"
                   properties:
                     type:
                       description: The type of the Service. A load balancer must pass TCP through, without ending TLS.
@@ -922,6 +904,51 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(k, !k.startsWith('etcd-operator.dev/'))
                           message: "keys that begin with etcd-operator.dev/ are the operator's: use another key"
+                    labels:
+                      description: Labels of the Service, in addition to the operator's own.
+                      type: object
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        x-kubernetes-validations:
+                          - rule: self.matches('^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                            message: >-
+                              use letters, digits, "-", "_" and "." in a label's value, with a letter or digit at each
+                              end. Other text fits into annotations
+                      x-kubernetes-validations:
+                        - rule: >-
+                            self.all(k, k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: use keys such as team or example.com/team, with at most 63 characters after the slash
+                        - rule: >-
+                            self.all(k, !k.startsWith('etcd-operator.dev/') &&
+                            !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/managed-by']))
+                          message: >-
+                            app.kubernetes.io/name, app.kubernetes.io/managed-by and keys that begin with
+                            etcd-operator.dev/ are the operator's: use another key
+                        - rule: >-
+                            self.all(k, !(k in ['app.kubernetes.io/instance', 'applyset.kubernetes.io/part-of',
+                            'kapp.k14s.io/app', 'objectset.rio.cattle.io/hash']))
+                          message: >-
+                            deployment tools take objects with app.kubernetes.io/instance or their other tracking labels
+                            for their own, and may delete them: use another key
+                    loadBalancerClass:
+                      description: |-
+                        The controller that provides the load balancer, such as service.k8s.aws/nlb. Kubernetes can't change
+                        it while the Service is a load balancer.
+                      type: string
+                      maxLength: 317
+                      x-kubernetes-validations:
+                        - rule: >-
+                            self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: use a class such as service.k8s.aws/nlb, or remove the field
+                    nodePort:
+                      description: The port on each node, usually from 30000 to 32767. By default, Kubernetes chooses one.
+                      type: integer
+                      format: int32
+                      x-kubernetes-validations:
+                        - rule: self >= 1 && self <= 65535
+                          message: use a port in the range for node ports, usually 30000 to 32767, or remove the field
                     loadBalancerSourceRanges:
                       description: The networks that the load balancer admits. The default is all.
                       type: array
@@ -1374,7 +1401,7 @@ spec:
                           generation: {type: integer, format: int64}
                           reason: {type: string}
                           username: {type: string}
-                          message: {type: string, description: The cause of a NameConflict.}
+                          message: {type: string, description: The cause of NameConflict or PasswordUnusable.}
                           rotated: {type: string}
                     removing:
                       description: Users that the operator is about to delete, because no Secret names them.

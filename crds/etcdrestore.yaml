@@ -34,7 +34,7 @@ spec:
         openAPIV3Schema:
           description: |-
             EtcdRestore replaces the data of an EtcdCluster, from a backup or from volumes. Its name, Service and client
-            Secret stay, and the old volumes are kept. Deleting the EtcdRestore cancels it, until it is Complete.
+            Secret stay, and the old volumes are kept. Deleting the EtcdRestore cancels it, until the data is replaced.
           type: object
           required: [spec]
           properties:
@@ -174,7 +174,7 @@ spec:
                 lastKnownRevision: {type: integer, format: int64, description: The highest revision seen of the old cluster.}
                 newRevision: {type: integer, format: int64, description: The revision with which the restored cluster begins.}
                 authentication: {type: string, description: "Enabled or Disabled, in the restored data."}
-                clusterID: {type: string, description: The ID of the restored cluster.}
+                clusterID: {type: string, description: "The ID of the restored cluster. Once it is set, nothing cancels the restore."}
                 completedAt: {type: string, format: date-time}
                 conditions:
                   description: Complete and Blocked, for kubectl wait.

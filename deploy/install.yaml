@@ -464,31 +464,6 @@ spec:
                   fieldPath: .storage.size
                   message: >-
                     this is less than etcd needs for its log and the smallest database: use 1Gi or more
-                # Only for new clusters. Existing ones, and those that are created again after a disaster, get the warning
-                # VolumeTooSmall.
-                - rule: >-
-                    oldSelf.hasValue() ||
-                    has(self.bootstrap) && (has(self.bootstrap.restore) ||
-                    has(self.bootstrap.replaces) && size(self.bootstrap.replaces) > 0) ||
-                    !isQuantity(string(self.storage.size)) || string(self.etcd.quota) != 'auto' ||
-                    quantity(string(self.storage.size)).isLessThan(quantity('32Mi')) ||
-                    !quantity(string(self.storage.size)).isLessThan(quantity('1Gi'))
-                  optionalOldSelf: true
-                  fieldPath: .storage.size
-                  message: >-
-                    etcd's log alone takes up to 512Mi, and a member crashes when its volume is full: use 1Gi or more
-                - rule: >-
-                    oldSelf.hasValue() ||
-                    has(self.bootstrap) && (has(self.bootstrap.restore) ||
-                    has(self.bootstrap.replaces) && size(self.bootstrap.replaces) > 0) ||
-                    !isQuantity(string(self.storage.size)) || !isQuantity(string(self.etcd.quota)) ||
-                    !quantity(string(self.storage.size)).isGreaterThan(quantity(string(self.etcd.quota))) ||
-                    !quantity(string(self.storage.size)).sub(quantity(string(self.etcd.quota))).isLessThan(quantity('768Mi'))
-                  optionalOldSelf: true
-                  fieldPath: .storage.size
-                  message: >-
-                    etcd's log needs at least 768Mi beside the quota, and a member crashes when its volume is full: use
-                    twice etcd.quota plus 512Mi and at least 1Gi, or etcd.quota: auto
                 - rule: >-
                     !has(self.resources.limits) || !has(self.resources.limits.memory) ||
                     !isQuantity(string(self.resources.limits.memory)) || !isQuantity(string(self.resources.requests.memory)) ||
@@ -741,8 +716,8 @@ spec:
                   properties:
                     size:
                       description: |-
-                        The size of the volume, at least 1Gi with the automatic quota. It can be increased. Twice the
-                        quota plus 512Mi leaves space for logs and snapshots.
+                        The size of the volume, preferably 1Gi or more. It can be increased. Twice the quota plus
+                        512Mi leaves space for logs and snapshots.
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                       default: 8Gi
@@ -1229,6 +1204,13 @@ spec:
                 service:
                   description: How the client Service is exposed. Without this field, your own edits of the Service stay.
                   type: object
+                  x-kubernetes-validations:
+                    - rule: "!has(self.loadBalancerClass) || self.type == 'LoadBalancer'"
+                      fieldPath: .loadBalancerClass
+                      message: "only a load balancer has a class: set type: LoadBalancer, or remove it"
+                    - rule: "!has(self.nodePort) || self.type != 'ClusterIP'"
+                      fieldPath: .nodePort
+                      message: "a ClusterIP Service has no node port: set type: NodePort or LoadBalancer, or remove it"
                   properties:
                     type:
                       description: The type of the Service. A load balancer must pass TCP through, without ending TLS.
@@ -1243,6 +1225,51 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(k, !k.startsWith('etcd-operator.dev/'))
                           message: "keys that begin with etcd-operator.dev/ are the operator's: use another key"
+                    labels:
+                      description: Labels of the Service, in addition to the operator's own.
+                      type: object
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        x-kubernetes-validations:
+                          - rule: self.matches('^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                            message: >-
+                              use letters, digits, "-", "_" and "." in a label's value, with a letter or digit at each
+                              end. Other text fits into annotations
+                      x-kubernetes-validations:
+                        - rule: >-
+                            self.all(k, k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: use keys such as team or example.com/team, with at most 63 characters after the slash
+                        - rule: >-
+                            self.all(k, !k.startsWith('etcd-operator.dev/') &&
+                            !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/managed-by']))
+                          message: >-
+                            app.kubernetes.io/name, app.kubernetes.io/managed-by and keys that begin with
+                            etcd-operator.dev/ are the operator's: use another key
+                        - rule: >-
+                            self.all(k, !(k in ['app.kubernetes.io/instance', 'applyset.kubernetes.io/part-of',
+                            'kapp.k14s.io/app', 'objectset.rio.cattle.io/hash']))
+                          message: >-
+                            deployment tools take objects with app.kubernetes.io/instance or their other tracking labels
+                            for their own, and may delete them: use another key
+                    loadBalancerClass:
+                      description: |-
+                        The controller that provides the load balancer, such as service.k8s.aws/nlb. Kubernetes can't change
+                        it while the Service is a load balancer.
+                      type: string
+                      maxLength: 317
+                      x-kubernetes-validations:
+                        - rule: >-
+                            self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          message: use a class such as service.k8s.aws/nlb, or remove the field
+                    nodePort:
+                      description: The port on each node, usually from 30000 to 32767. By default, Kubernetes chooses one.
+                      type: integer
+                      format: int32
+                      x-kubernetes-validations:
+                        - rule: self >= 1 && self <= 65535
+                          message: use a port in the range for node ports, usually 30000 to 32767, or remove the field
                     loadBalancerSourceRanges:
                       description: The networks that the load balancer admits. The default is all.
                       type: array
@@ -1695,7 +1722,7 @@ spec:
                           generation: {type: integer, format: int64}
                           reason: {type: string}
                           username: {type: string}
-                          message: {type: string, description: The cause of a NameConflict.}
+                          message: {type: string, description: The cause of NameConflict or PasswordUnusable.}
                           rotated: {type: string}
                     removing:
                       description: Users that the operator is about to delete, because no Secret names them.
@@ -2109,7 +2136,7 @@ spec:
         openAPIV3Schema:
           description: |-
             EtcdRestore replaces the data of an EtcdCluster, from a backup or from volumes. Its name, Service and client
-            Secret stay, and the old volumes are kept. Deleting the EtcdRestore cancels it, until it is Complete.
+            Secret stay, and the old volumes are kept. Deleting the EtcdRestore cancels it, until the data is replaced.
           type: object
           required: [spec]
           properties:
@@ -2249,7 +2276,7 @@ spec:
                 lastKnownRevision: {type: integer, format: int64, description: The highest revision seen of the old cluster.}
                 newRevision: {type: integer, format: int64, description: The revision with which the restored cluster begins.}
                 authentication: {type: string, description: "Enabled or Disabled, in the restored data."}
-                clusterID: {type: string, description: The ID of the restored cluster.}
+                clusterID: {type: string, description: "The ID of the restored cluster. Once it is set, nothing cancels the restore."}
                 completedAt: {type: string, format: date-time}
                 conditions:
                   description: Complete and Blocked, for kubectl wait.
@@ -2310,6 +2337,9 @@ spec:
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 52
               message: "the name may have at most 52 characters, because certificates include it: use a shorter one"
+            - rule: "!has(self.spec.passwordSecretName) || self.spec.passwordSecretName != self.metadata.name + '-etcd-user'"
+              fieldPath: .spec.passwordSecretName
+              message: "the operator writes the Secret with this name: put the password into a Secret with another name"
           properties:
             apiVersion: {type: string}
             kind: {type: string}
@@ -2319,9 +2349,15 @@ spec:
               type: object
               required: [clusterName]
               x-kubernetes-validations:
-                - rule: (has(self.root) && self.root) != (has(self.permissions) && size(self.permissions) > 0)
+                - rule: >-
+                    (has(self.root) && self.root) !=
+                    (has(self.permissions) && size(self.permissions) > 0 || has(self.readAllKeys) && self.readAllKeys)
                   message: >-
-                    set either permissions, such as [{prefix: /app/, access: ReadWrite}], or root: true
+                    set either permissions, such as [{prefix: /app/, access: ReadWrite}], or root: true. readAllKeys:
+                    true works alone or with permissions
+                - rule: "!has(self.passwordSecretName) || self.method == 'Password'"
+                  fieldPath: .passwordSecretName
+                  message: "a user with a certificate has no password: set method: Password, or remove the field"
               properties:
                 clusterName:
                   description: The EtcdCluster in the same namespace. It needs spec.auth.
@@ -2340,6 +2376,15 @@ spec:
                   type: string
                   default: Certificate
                   enum: [Certificate, Password]
+                passwordSecretName:
+                  description: |-
+                    A Secret in the same namespace with your own password in the key password. It needs the label
+                    etcd-operator.dev/password-for with the name of this EtcdUser. By default, the password is random.
+                  type: string
+                  maxLength: 253
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                      message: use the name of a Secret in this namespace, in lower case and without the namespace
                 permissions:
                   description: The keys that the user may use.
                   type: array
@@ -2356,13 +2401,18 @@ spec:
                         maxLength: 512
                         x-kubernetes-validations:
                           - rule: size(self) > 0
-                            message: "an empty prefix would allow all keys: use one such as /app/, or root: true"
+                            message: >-
+                              an empty prefix would allow all keys: use one such as /app/, readAllKeys: true, or
+                              root: true
                           - rule: "!self.endsWith('*')"
                             message: "a prefix has no wildcards, and includes all keys below it: use /app/ for /app/*"
                       access:
                         description: Read includes watches.
                         type: string
                         enum: [Read, ReadWrite]
+                readAllKeys:
+                  description: Allows reading and watching all keys. permissions can add write access to some.
+                  type: boolean
                 root:
                   description: Allows everything, including compaction, snapshots, and changes of members and users.
                   type: boolean
@@ -2440,6 +2490,10 @@ rules:
   - apiGroups: [""]
     resources: [services]
     verbs: [list, watch, create, patch, delete]
+  # An EtcdRestore is Complete only once the client Service has a ready endpoint.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list, watch, create, patch]

@@ -2,7 +2,7 @@
 
 import pytest
 
-from e2e.support.kube import Kind, KubeError
+from e2e.support.kube import Kind
 from e2e.support.waiting import eventually
 from etcd_operator.etcd.errors import EtcdError
 
@@ -16,10 +16,9 @@ VALUE = "v" * 1_400_000
 MOST_WRITES = 400
 
 
-def test_a_volume_without_room_for_the_log_is_rejected(orders):
-    with pytest.raises(KubeError, match="use 1Gi or more"):
-        orders.apply(replicas=1, storage={"size": "256Mi"})
-    assert orders.kube.find(Kind.CLUSTER, orders.namespace, orders.name) is None
+def test_a_volume_without_room_for_the_log_gets_a_warning(orders):
+    orders.apply(replicas=1, storage={"size": "512Mi"}).becomes_healthy()
+    assert _warnings(orders) == {"VolumeTooSmall"}
 
 
 def test_the_quota_stops_writes_before_the_limit_of_a_limit_range(orders, kube):

@@ -12,15 +12,23 @@ NAME, ADDRESS = "etcd.example.com", "192.0.2.7"
 
 
 def test_a_client_connects_through_a_node_and_the_service_closes_again(orders, kube):
-    orders.apply(replicas=1).becomes_healthy()
+    first = {"type": "LoadBalancer", "loadBalancerClass": "example.com/first", "labels": {"team": "shop"}}
+    orders.apply(replicas=1, service=first).becomes_healthy()
     (pod,) = orders.pods()
-    exposed = {"type": "LoadBalancer", "annotations": {"example.com/internal": "true"}}
+    exposed = {"loadBalancerClass": "example.com/second", "annotations": {"example.com/internal": "true"}}
     orders.change(service=exposed, tls={"extraNames": [NAME]})
 
     def found():
         return kube.get(Kind.SERVICE, orders.namespace, orders.name)
 
-    port = eventually(lambda: found()["spec"]["ports"][0]["nodePort"])
+    orders.becomes_blocked("RejectedByKubernetes")
+    assert found()["spec"]["loadBalancerClass"] == "example.com/first"
+    kube.delete(Kind.SERVICE, orders.namespace, orders.name)
+    orders.becomes_healthy()
+    again = eventually(found)
+    assert (again["spec"]["loadBalancerClass"], again["metadata"]["labels"]["team"]) == ("example.com/second", "shop")
+
+    port = again["spec"]["ports"][0]["nodePort"]
     assigned = {"status": {"loadBalancer": {"ingress": [{"ip": ADDRESS}]}}}
     kube.patch(Kind.SERVICE, orders.namespace, orders.name, assigned, subresource="status")
     assert exposed["annotations"].items() <= found()["metadata"]["annotations"].items()

@@ -85,6 +85,8 @@ def test_a_backup_that_is_cut_off_is_refused(orders):
         whole = s3.get_object(Bucket=BUCKET, Key=found["Key"])["Body"].read()
         s3.put_object(Bucket=BUCKET, Key=found["Key"], Body=whole[: len(whole) // 2])
     _is_refused(orders, "BackupRejected", path, _backup(orders, "cut-off"))
+    test = orders.kube.get(Kind.BACKUP, orders.namespace, "cut-off")["status"]["restoreTest"]
+    assert (test["result"], "a restore couldn't use it" in test["message"]) == ("Failed", True)
 
 
 def test_a_snapshot_of_a_newer_etcd_is_refused(orders, tmp_path):
@@ -105,7 +107,7 @@ def test_a_wrong_key_is_refused_and_a_cancellation_restarts_members_that_were_st
     before = orders.identities()
     with _undisturbed(orders):
         restore = EtcdRestore(orders, "wrong-key").apply(backup=_backup(orders, identitySecretName="other-key"))
-        restore.becomes_blocked("BackupRejected", "identitySecretName")
+        restore.becomes_blocked("BackupRejected", "identity.txt of Secret other-key")
     restore.change(stopFirst=True)
     restore.reports(phase="Restoring")
     assert not _uids(orders.pods()).keys() & before.keys()

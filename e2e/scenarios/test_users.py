@@ -17,7 +17,7 @@ from e2e.support.users import EtcdUser
 from e2e.support.waiting import eventually
 from e2e.support.writer import Writer
 from etcd_operator.etcd.errors import RefusedError
-from etcd_operator.resources.ownership import SERVING
+from etcd_operator.resources.ownership import PASSWORD_FOR, SERVING
 
 OVERTAKEN = "revision of auth store is old"
 
@@ -144,3 +144,29 @@ def test_a_user_in_another_namespace_gets_nothing(orders, kube, namespaces):
         EtcdUser(EtcdCluster(kube, other), "admin").apply(root=True).becomes("ClusterNotFound")
         assert kube.list(Kind.SECRET, other) == []
     assert "users" not in orders.status()["auth"]
+
+
+def test_a_reader_of_all_keys_follows_the_password_of_a_secret_that_opts_in(orders, kube):
+    def choose(password, labels):
+        about = {"name": "own", "labels": labels}
+        body = {"apiVersion": "v1", "kind": "Secret", "metadata": about, "data": {"password": _key(password)}}
+        kube.apply(body, namespace=orders.namespace)
+
+    def reads_with(password):
+        assert audit.secret()["password"] == password.encode()
+        assert "header" in audit.gateway("kv/range", {"key": _key("\0"), "range_end": _key("\0")})
+
+    choose("\ufeffgrüne Wiese\r\n", {})
+    audit = EtcdUser(orders, "audit")
+    orders.apply(replicas=1, auth={"enabled": True})
+    audit.apply(method="Password", passwordSecretName="own", readAllKeys=True, permissions=[])
+    audit.becomes("PasswordUnusable")
+    assert kube.find(Kind.SECRET, orders.namespace, "audit-etcd-user") is None
+
+    choose("\ufeffgrüne Wiese\r\n", {PASSWORD_FOR: "audit"})
+    audit.becomes()
+    eventually(lambda: reads_with("grüne Wiese"))
+    assert not _writes(audit, "/audit/a")
+
+    choose("correct horse\n", {PASSWORD_FOR: "audit"})
+    eventually(lambda: reads_with("correct horse"))

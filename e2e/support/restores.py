@@ -77,6 +77,10 @@ class EtcdRestore:
     def completes(self) -> Json:
         """Wait until it is Complete and the cluster is healthy, and return the status."""
         status = self.reports(phase="Complete")
+        slices = self.cluster.kube.list(
+            Kind.SLICE, self.cluster.namespace, labels=f"kubernetes.io/service-name={self.cluster.name}"
+        )
+        assert any(each["conditions"]["ready"] for found in slices for each in found["endpoints"] or ()), slices
         self.cluster.becomes_healthy()
         return status
 

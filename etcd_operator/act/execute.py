@@ -147,7 +147,7 @@ async def change_object(kube: Kube, namespace: str, step: Step, chosen: Collecti
         case Create():
             await kube.create(step.kind, namespace, step.body)
         case Patch():
-            await _patch(kube, namespace, step.kind, step.target, step.patch)
+            await _patch(kube, namespace, step.kind, step.target, step.patch, status=step.status)
         case Delete():
             # Kubernetes updates a running Job, which must not prevent its deletion.
             held = Precondition(step.target.uid) if step.kind is Kind.JOB else _unchanged(step.target)
@@ -156,13 +156,13 @@ async def change_object(kube: Kube, namespace: str, step: Step, chosen: Collecti
             raise TypeError(f"{type(step).__name__} is no change of one object")
 
 
-async def _patch(kube: Kube, namespace: str, kind: Kind, target: Meta, patch: Json) -> None:
+async def _patch(kube: Kube, namespace: str, kind: Kind, target: Meta, patch: Json, *, status: bool = False) -> None:
     """Patch the object that was observed.
 
     If something reverts the patch, it counts as rejected, so that it is retried with backoff.
     """
     held = _unchanged(target)
-    found = await kube.patch(kind, namespace, target.name, patch, precondition=held)
+    found = await kube.patch(kind, namespace, target.name, patch, precondition=held, status=status)
     if found["metadata"]["resourceVersion"] == held.resource_version:
         raise Refused(
             f"the API server accepted the change, but the {kind.value.kind} is unchanged: something reverts it, such "

@@ -170,7 +170,7 @@ class RestoreSettings:
         """Return how a user sets `field`, such as `path`. The source of an EtcdRestore can't be changed."""
         if not self.in_place:
             return f"set bootstrap.restore.{field}"
-        inside = "backup." if field in {"storeName", "path", "identitySecretName"} else ""
+        inside = "backup." if field in {"storeName", "path", "identitySecretName", "skipHashCheck"} else ""
         return f"delete the EtcdRestore, and in a new one set {inside}{field}"
 
 

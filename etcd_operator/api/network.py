@@ -13,11 +13,21 @@ class ServiceSettings:
     type: str = "ClusterIP"
     annotations: dict[str, str] = field(default_factory=dict)
     source_ranges: tuple[str, ...] = ()
+    labels: dict[str, str] = field(default_factory=dict)
+    load_balancer_class: str | None = None
+    node_port: int | None = None
 
     @classmethod
     def parse(cls, spec: dict[str, Any]) -> Self:
         """Parse `spec.service` as the API server returns it."""
-        return cls(spec["type"], spec.get("annotations", {}), tuple(spec.get("loadBalancerSourceRanges", ())))
+        return cls(
+            type=spec["type"],
+            annotations=spec.get("annotations", {}),
+            source_ranges=tuple(spec.get("loadBalancerSourceRanges", ())),
+            labels=spec.get("labels", {}),
+            load_balancer_class=spec.get("loadBalancerClass"),
+            node_port=spec.get("nodePort"),
+        )
 
 
 @dataclass(frozen=True, slots=True)

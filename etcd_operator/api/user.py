@@ -44,18 +44,27 @@ class Access:
 
 @dataclass(frozen=True, slots=True)
 class UserSpec:
-    """The spec of an EtcdUser. It has either `permissions` or `root`."""
+    """The spec of an EtcdUser. With `root`, it has neither `permissions` nor `read_all_keys`."""
 
     cluster_name: str
     method: Method = Method.CERTIFICATE
     permissions: tuple[Access, ...] = ()
     root: bool = False
+    read_all_keys: bool = False
+    password_secret_name: str | None = None
 
     @classmethod
     def parse(cls, spec: dict[str, Any]) -> Self:
         """Parse `spec` as the API server returns it."""
         access = (Access(each["prefix"], each["access"] == "ReadWrite") for each in spec.get("permissions", ()))
-        return cls(spec["clusterName"], Method(spec["method"]), tuple(access), spec.get("root", False))
+        return cls(
+            cluster_name=spec["clusterName"],
+            method=Method(spec["method"]),
+            permissions=tuple(access),
+            root=spec.get("root", False),
+            read_all_keys=spec.get("readAllKeys", False),
+            password_secret_name=spec.get("passwordSecretName"),
+        )
 
 
 class UserReason(StrEnum):
@@ -67,3 +76,4 @@ class UserReason(StrEnum):
     NOT_CONFIGURED = "AuthNotConfigured"
     DISABLED = "AuthDisabled"
     NAME_CONFLICT = "NameConflict"
+    PASSWORD_UNUSABLE = "PasswordUnusable"  # noqa: S105 - a word of the API

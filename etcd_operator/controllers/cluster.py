@@ -26,7 +26,7 @@ from etcd_operator.observe.history import History
 from etcd_operator.observe.nodes import Nodes
 from etcd_operator.observe.restore import download_progress
 from etcd_operator.plan.check import ConflictingPlansError
-from etcd_operator.plan.model import Blocker, ChangeAuth, Compact, Create, Delete, LongStep, MoveLeader, Plan
+from etcd_operator.plan.model import Blocker, ChangeAuth, Compact, Create, Delete, LongStep, MoveLeader, Patch, Plan
 from etcd_operator.plan.planner import plan, with_choices
 from etcd_operator.plan.unsaved import repair
 from etcd_operator.resources.kinds import Kind
@@ -140,7 +140,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             members = MembershipExecutor(self.etcd, observed, self.remaining)
             await Executor(self.kube, members, observed, self._dry_runs).execute(step)
         finally:
-            if isinstance(step, Create | Delete) and step.kind is Kind.BACKUP:
+            if isinstance(step, Create | Patch | Delete) and step.kind is Kind.BACKUP:
                 self._backups.forget()
 
     async def _execute_long(self, observed: Observation, step: LongStep) -> None:

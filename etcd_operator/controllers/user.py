@@ -121,8 +121,8 @@ def _readiness(user: User, cluster: Cluster | None, entry: Json) -> tuple[UserRe
         is_mutual = cluster.spec.tls.client is ClientTLS.MUTUAL
         way = "set its spec.auth.enabled to true" if is_mutual else "users need a cluster with tls.client: Mutual"
         return UserReason.NOT_CONFIGURED, f"{name} has no spec.auth: {way}"
-    if entry.get("reason") == UserReason.NAME_CONFLICT:
-        return UserReason.NAME_CONFLICT, entry.get("message", f"the operator can't use Secret {secret}")
+    if entry.get("reason") in {UserReason.NAME_CONFLICT, UserReason.PASSWORD_UNUSABLE}:
+        return UserReason(entry["reason"]), entry.get("message", f"the operator can't use Secret {secret}")
     rotated = user.meta.annotations.get(ROTATE, "")[:LONGEST_NAME] in {"", entry.get("rotated")}
     if (entry.get("reason"), entry.get("generation")) != (UserReason.READY, user.generation) or not rotated:
         plan = cluster.status.get("plan", {})

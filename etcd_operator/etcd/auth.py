@@ -22,6 +22,10 @@ class Permission:
         return self.key, self.range_end
 
 
+READ_ALL = Permission(b"\0", b"\0", read=True, write=False)
+"""Reads of all keys. A zero byte is the lowest key, and as the end of a range it means that there is no end."""
+
+
 def on_prefix(prefix: str, *, write: bool) -> Permission:
     """Return the permission for all keys that begin with `prefix`, which must not be empty."""
     key = prefix.encode()

@@ -10,7 +10,14 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from etcd_operator.observation.access import Policy, User
-from etcd_operator.observation.backups import Backup, BackupJob, BackupObservation, RestorePod, RestoreRequest
+from etcd_operator.observation.backups import (
+    Backup,
+    BackupJob,
+    BackupObservation,
+    RestorePod,
+    RestoreRequest,
+    StoredBackup,
+)
 from etcd_operator.observation.certificates import Certificates
 from etcd_operator.observation.findings import Findings
 from etcd_operator.observation.members import Etcd, KnownRevision, MemberView
@@ -48,6 +55,7 @@ __all__ = [
     "RestoreRequest",
     "Secret",
     "Service",
+    "StoredBackup",
     "Unauthorized",
     "Unknown",
     "UnownedObject",
@@ -69,7 +77,8 @@ class Observation:
     `restores` are the cluster's EtcdRestores, oldest first. `kept_claims` have data of earlier or replaced clusters,
     and `volume_pods` inspect or mark volumes. `kept_cas` are copies of client CAs, also of earlier clusters. During a
     restore from volumes, `source_backup` is the newest backup of their cluster, if it has one. While a restore looks
-    for its backup, `running_backups` are those that are being taken of that cluster.
+    for its backup, `running_backups` are those that are being taken of that cluster. Once one of its Pods has
+    ended, `stored_backups` are all complete ones of the namespace.
 
     `users` are the cluster's EtcdUsers, and `auth` is what etcd has. Both are None if the operator manages no users.
     `policies` admit the operator from `operator_namespace`. They are read only if the cluster has or needs them.
@@ -98,6 +107,7 @@ class Observation:
     findings: Findings = field(default_factory=Findings)
     certificates: Certificates = field(default_factory=Certificates)
     running_backups: tuple[Backup, ...] | Unknown = ()
+    stored_backups: tuple[StoredBackup, ...] = ()
     backup_store: StoreSpec | Unknown | None = None
     users: tuple[User, ...] | Unknown | None = None
     auth: AuthStore | Unknown | None = None
@@ -110,6 +120,13 @@ class Observation:
         names = (name for name, view in self.etcd.views.items() if view.healthy and view.behind_at is None)
         best = min(names, key=lambda name: (name not in self.pods or self.pods[name].meta.deleting, name), default=None)
         return None if best is None else self.etcd.endpoints.get(best)
+
+    def lost_node_of(self, member: str) -> Node | None:
+        """Return the node on which `member` runs or ran last, if it is known not to be ready."""
+        pod, claim = self.pods.get(member), self.claims.get(member)
+        name = (pod and pod.node) or self.cluster.last_nodes.get(member) or (claim.node if claim else None)
+        node = None if name is None or isinstance(self.nodes, Unknown) else self.nodes.get(name)
+        return None if node is None or node.ready else node
 
     def node_of_missing_pod(self, member: str) -> Node | None:
         """Return the lost node on which `member` ran last, if its Pod was deleted by force; None otherwise.

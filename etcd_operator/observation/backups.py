@@ -72,6 +72,14 @@ class Backup:
 
 
 @dataclass(frozen=True, slots=True)
+class StoredBackup:
+    """A complete EtcdBackup of any cluster, with its whole status."""
+
+    meta: Meta
+    status: Json
+
+
+@dataclass(frozen=True, slots=True)
 class BackupJob:
     """The Job of an EtcdBackup, and what its containers have reported.
 

@@ -97,6 +97,11 @@ class Node:
     labels: Mapping[str, str] = field(default_factory=dict)
     taints: tuple[Json, ...] = ()
 
+    @property
+    def outage(self) -> str:
+        """What is wrong with a node that isn't ready, for messages."""
+        return f"node {self.name} {'is not ready' if self.exists else 'was deleted'}"
+
 
 @dataclass(frozen=True, slots=True)
 class Secret:

@@ -17,8 +17,9 @@ from etcd_operator.observation import Policy, Unknown, User
 from etcd_operator.observe import parse
 from etcd_operator.observe.etcd import DEADLINE
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER_UID, USER
-from etcd_operator.resources.users import ROLE_PREFIX, role_of, secret_of, user_of
+from etcd_operator.resources.ownership import CLUSTER_UID, PASSWORD_FOR, USER
+from etcd_operator.resources.password import read_password
+from etcd_operator.resources.users import PASSWORD, ROLE_PREFIX, role_of, secret_of, user_of
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -95,8 +96,32 @@ async def _users(kube: Kube, cluster: Cluster) -> tuple[User, ...] | Unknown:
         bodies = await kube.list(Kind.USER, cluster.namespace, fields=f"spec.clusterName={cluster.meta.name}")
     except (Refused, NotFound, ServerFailed) as error:
         return Unknown(error.message)
-    users = (user for user in map(parse_user, bodies) if not user.meta.deleting)
-    return tuple(sorted(users, key=lambda user: user.meta.name))
+    users = sorted(
+        (user for user in map(parse_user, bodies) if not user.meta.deleting), key=lambda user: user.meta.name
+    )
+    return tuple([replace(user, password=await _password(kube, cluster.namespace, user)) for user in users])
+
+
+async def _password(kube: Kube, namespace: str, user: User) -> str | Unknown | None:
+    """Return the password that a user has chosen; None if the spec names no Secret.
+
+    The API server selects by the label. So the operator neither receives another Secret, nor reveals that it exists.
+    """
+    name, label = user.spec.password_secret_name, f"{PASSWORD_FOR}={user.meta.name}"
+    if name is None:
+        return None
+    try:
+        found = await kube.list(Kind.SECRET, namespace, labels=label, fields=f"metadata.name={name}")
+    except (Refused, ServerFailed) as error:
+        return Unknown(f"Secret {name} can't be read: {error.message}")
+    if not found:
+        return Unknown(
+            f"there is no Secret {name} with the label {label}: create it, and run kubectl label secret {name} {label}"
+        )
+    try:
+        return read_password(parse.secret(found[0]).data.get(PASSWORD, b""))
+    except ValueError as error:
+        return Unknown(f"the key {PASSWORD} of Secret {name} {error}")
 
 
 async def _unlabelled(kube: Kube, observed: Observation, users: tuple[User, ...] | Unknown) -> dict[str, Secret]:

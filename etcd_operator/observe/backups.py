@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.backup import StoreSpec
+from etcd_operator.api.backup import BackupPhase, StoreSpec
 from etcd_operator.kube.errors import NotFound, Refused, ServerFailed
-from etcd_operator.observation import Unknown
+from etcd_operator.observation import StoredBackup, Unknown
 from etcd_operator.observe import parse
 from etcd_operator.resources.kinds import Kind
 
@@ -28,6 +28,7 @@ class Backups:
 
     _known: tuple[datetime, tuple[Backup, ...]] | None = None
     _store: tuple[datetime, str, StoreSpec | None] | None = None
+    _stored: tuple[datetime, tuple[StoredBackup, ...]] | None = None
 
     async def read(self, kube: Kube, cluster: Cluster, *, now: datetime) -> tuple[Backup, ...] | Unknown:
         """Return the EtcdBackups of a cluster, none if it has no backup settings.
@@ -60,9 +61,20 @@ class Backups:
                 return Unknown(error.message)
         return self._store[2]
 
+    async def read_stored(self, kube: Kube, namespace: str, *, now: datetime) -> tuple[StoredBackup, ...]:
+        """Return the complete EtcdBackups of a namespace; none if they can't be read. No restore depends on them."""
+        if self._stored is None or not timedelta(0) <= now - self._stored[0] < FRESH:
+            try:
+                bodies = await kube.list(Kind.BACKUP, namespace)
+            except (Refused, NotFound, ServerFailed):
+                return ()
+            complete = (body for body in bodies if body.get("status", {}).get("phase") == BackupPhase.COMPLETE)
+            self._stored = now, tuple(StoredBackup(parse.meta(body), body["status"]) for body in complete)
+        return self._stored[1]
+
     def forget(self) -> None:
-        """Clear the cache, because a backup is being created or deleted."""
-        self._known = self._store = None
+        """Clear the cache, because a backup is being created, changed or deleted."""
+        self._known = self._store = self._stored = None
 
 
 async def backups_of(kube: Kube, namespace: str, name: str, uid: str) -> tuple[Backup, ...]:

@@ -89,6 +89,7 @@ async def read(
         read_store(kube, cluster, source),
         read_source_backup(kube, cluster, source, (*claims, *found.kept_claims.values())),
     )
+    has_result = any(pod.ended for pod in found.restore_pods.values())
     return replace(
         found,
         pods=_explained(found.pods, causes),
@@ -103,6 +104,7 @@ async def read(
         restores=restores,
         source_backup=source_backup,
         running_backups=await read_running_backups(kube, cluster, source),
+        stored_backups=await backups.read_stored(kube, namespace, now=now) if has_result else (),
         backup_store=await backups.read_store(kube, cluster, now=now),
     )
 

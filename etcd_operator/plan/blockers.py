@@ -20,6 +20,7 @@ from etcd_operator.plan.facts.placement import can_remove, removal_candidate
 from etcd_operator.plan.facts.restarts import all_fail, not_ready_reason, too_large_database
 from etcd_operator.plan.facts.restore import restore_blockers
 from etcd_operator.plan.facts.rollback import rollback_blockers
+from etcd_operator.plan.facts.service import service_blockers
 from etcd_operator.plan.facts.space import space_blockers
 from etcd_operator.plan.facts.upgrade_backup import failed_backup, needs_backup
 from etcd_operator.plan.facts.versions import version_blocker
@@ -76,6 +77,7 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
         *_of_members(state),
         *window_blockers(state),
         *auth_blockers(state.observed),
+        *service_blockers(state),
     )
 
 
@@ -97,8 +99,8 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
     membership = state.membership
     if membership is None:
         message = (
-            "no quorum of members responds, so the operator adds, removes and replaces no member, and deletes no data; "
-            "status.recovery has the ways out"
+            f"no quorum of members responds{_lost_nodes(state)}, so the operator adds, removes and replaces no member, "
+            "and deletes no data; status.recovery has the ways out"
         )
         reason = BlockReason.NO_QUORUM
         if isinstance(state.observed.etcd.members, Unauthorized):
@@ -123,6 +125,12 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
     yield from _of_quota(state, membership)
     if isinstance(state.observed.nodes, Unknown):
         yield from _of_nodes(state, membership, state.observed.nodes)
+
+
+def _lost_nodes(state: ClusterState) -> str:
+    """Return the voters' nodes that are down, in parentheses; empty if none is known to be."""
+    found = {node.name: node.outage for name in state.record.voters if (node := state.observed.lost_node_of(name))}
+    return f" ({', '.join(words for _, words in sorted(found.items()))})" if found else ""
 
 
 def _run_with_earlier_cas(state: ClusterState) -> bool:

@@ -38,13 +38,17 @@ class Create:
 
 @dataclass(frozen=True, slots=True)
 class Patch:
-    """Change an object, if it is still exactly as observed. `successor` is as in `Delete`."""
+    """Change an object, if it is still exactly as observed. `successor` is as in `Delete`.
+
+    With `status`, it changes the status subresource.
+    """
 
     kind: Kind
     target: Meta
     patch: Json
     why: str
     successor: Json | None = field(default=None, compare=False, repr=False)
+    status: bool = False
 
     @property
     def name(self) -> str:

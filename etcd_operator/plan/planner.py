@@ -59,6 +59,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
+from etcd_operator.plan.backup_verdicts import with_backup_verdict
 from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.check import checked, combined
 from etcd_operator.plan.disruptions import disruptions
@@ -189,7 +190,7 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     step is planned from a read that failed. Raises ConflictingPlansError if rules contradict each other.
     """
     state = with_rollback(ClusterState(observed, start_check, entropy))
-    decision = restore_in_place(state, _manage) or _manage(state)
+    decision = restore_in_place(state, _manage) or with_backup_verdict(state, _manage(state))
     decision = with_waiting_requests(state, with_stall(observed, decision))
     decision = with_policies(state, with_data_states(state, decision))
     return checked(state, replace(decision, auth=next_auth_record(observed)))

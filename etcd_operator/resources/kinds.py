@@ -29,6 +29,7 @@ class Kind(Enum):
     POD = Resource("v1", "Pod", "pods")
     CLAIM = Resource("v1", "PersistentVolumeClaim", "persistentvolumeclaims")
     SERVICE = Resource("v1", "Service", "services")
+    ENDPOINT_SLICE = Resource("discovery.k8s.io/v1", "EndpointSlice", "endpointslices")
     SECRET = Resource("v1", "Secret", "secrets")
     BUDGET = Resource("policy/v1", "PodDisruptionBudget", "poddisruptionbudgets")
     POLICY = Resource("networking.k8s.io/v1", "NetworkPolicy", "networkpolicies")

@@ -30,11 +30,20 @@ KEPT_CA = f"{GROUP}/kept-ca"
 USER = f"{GROUP}/user"
 """The label of an EtcdUser's Secret, with its name. The EtcdUser owns the Secret, which may outlive the cluster."""
 
+PASSWORD_FOR = f"{GROUP}/password-for"
+"""The label with which a user's Secret offers its password to the EtcdUser with this name."""
+
 ROTATE = f"{GROUP}/rotate"
 """The annotation with which a user asks for new credentials for an EtcdUser. Each new value starts a rotation."""
 
 SERVICE_ANNOTATIONS = f"{GROUP}/service-annotations"
 """The annotation of a client Service to which `spec.service` was applied, with the keys of its annotations."""
+
+SERVICE_LABELS = f"{GROUP}/service-labels"
+"""The annotation of the client Service with the keys of the labels from `spec.service`, if there are any."""
+
+SERVICE_CLASS = f"{GROUP}/service-class"
+"""The annotation of the client Service whose loadBalancerClass is from `spec.service`, and not from a webhook."""
 
 CREATED_FOR = f"{GROUP}/created-for"
 """The annotation of a claim with the name of the EtcdRestore during which it was created."""

@@ -66,6 +66,7 @@ IDENTITY_KEY = "identity.txt"
 
 _ETCDUTL = "/usr/local/bin/etcdutl"
 _WORK, _IDENTITY = "/work", "/etc/backup-identity"
+IDENTITY_FILE = f"{_IDENTITY}/{IDENTITY_KEY}"
 _MOUNT = {"name": "work", "mountPath": _WORK}
 _SNAPSHOT = f"{_WORK}/snapshot.db"
 _RESTORED = f"{DATA_DIR}/{RESTORED_PREFIX}$(POD_UID)"
@@ -113,7 +114,7 @@ def restore_pod(
     if settings.skip_hash_check:
         fetch.append("--skip-hash-check")
     if secret is not None:
-        fetch.append(f"--identity={_IDENTITY}/{IDENTITY_KEY}")
+        fetch.append(f"--identity={IDENTITY_FILE}")
         mounts.append({"name": "identity", "mountPath": _IDENTITY, "readOnly": True})
     download = agent_container(FETCH, fetch, store, agent, resources=_resources(spec), mounts=mounts)
     volumes = [

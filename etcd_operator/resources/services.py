@@ -10,6 +10,8 @@ from etcd_operator.resources.ownership import (
     CLUSTER_UID,
     MEMBER,
     SERVICE_ANNOTATIONS,
+    SERVICE_CLASS,
+    SERVICE_LABELS,
     cluster_labels,
     member_labels,
     metadata,
@@ -17,6 +19,8 @@ from etcd_operator.resources.ownership import (
 )
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from etcd_operator.api.cluster import Json
     from etcd_operator.observation import Service
     from etcd_operator.resources.names import Identity
@@ -25,35 +29,93 @@ _CLIENT = {"name": "client", "port": CLIENT_PORT, "targetPort": CLIENT_PORT, "pr
 _PEER = {"name": "peer", "port": PEER_PORT, "targetPort": PEER_PORT, "protocol": "TCP"}
 
 
-def client_service(identity: Identity) -> Json:
-    """Return the Service for applications. It selects voters that are ready."""
-    return _service(
-        identity,
-        identity.client_service,
-        cluster_labels(identity),
-        {"selector": serving_selector(identity), "ports": [_CLIENT]},
-    )
+def client_service(identity: Identity, settings: ServiceSettings | None = None) -> Json:
+    """Return the Service for applications. It selects voters that are ready.
+
+    It has all `settings` from the start, because webhooks choose the class of a load balancer when its Service is
+    created. Without that class, another controller may create a public load balancer instead of a private one.
+    """
+    wanted = settings or ServiceSettings()
+    port = _CLIENT if wanted.node_port is None else {**_CLIENT, "nodePort": wanted.node_port}
+    spec = {**_filled(_exposed(wanted)), "selector": serving_selector(identity), "ports": [port]}
+    body = _service(identity, identity.client_service, wanted.labels | cluster_labels(identity), spec)
+    if settings is not None:
+        body["metadata"]["annotations"] = _filled(_annotations(settings))
+    return body
 
 
 def exposure(service: Service, settings: ServiceSettings | None) -> Json:
-    """Return the patch that applies `spec.service` to the client Service; empty if it needs none.
+    """Return the patch that applies `spec.service` to the client Service; empty if it needs none, or can't get it.
 
-    It is one patch, because annotations and source ranges may be what keeps a load balancer private. If the field is
-    removed, what it had set is undone. Other annotations stay.
+    It is one patch, because the class, annotations and source ranges may be what keeps a load balancer private. If the
+    field is removed, what it had set is undone. Other labels and annotations stay, and so does a node port.
     """
     present = service.meta.annotations
-    if settings is None and SERVICE_ANNOTATIONS not in present:
+    if (settings is None and SERVICE_ANNOTATIONS not in present) or class_conflict(service, settings):
         return {}
     wanted = settings or ServiceSettings()
-    annotations: Json = dict.fromkeys(filter(None, present.get(SERVICE_ANNOTATIONS, "").split(",")))
-    annotations |= wanted.annotations
-    annotations[SERVICE_ANNOTATIONS] = None if settings is None else ",".join(sorted(wanted.annotations))
-    spec = {"type": wanted.type, "loadBalancerSourceRanges": list(wanted.source_ranges) or None}
-    if all(present.get(key) == value for key, value in annotations.items()) and all(
-        service.spec.get(key) == value for key, value in spec.items()
-    ):
+    annotations = _removal(present, SERVICE_ANNOTATIONS) | _annotations(settings)
+    labels = _removal(present, SERVICE_LABELS) | wanted.labels
+    spec = _exposed(wanted)
+    if wanted.node_port is not None:
+        fixed = {"nodePort": wanted.node_port}
+        spec["ports"] = [each | fixed if each.get("name") == "client" else each for each in service.spec["ports"]]
+    parts = ((annotations, present), (labels, service.meta.labels), (spec, service.spec))
+    if all(found.get(key) == value for part, found in parts for key, value in part.items()):
         return {}
-    return {"metadata": {"annotations": annotations}, "spec": spec}
+    about = {"annotations": annotations, "labels": labels}
+    return {"metadata": {key: value for key, value in about.items() if value}, "spec": spec}
+
+
+def class_conflict(service: Service, settings: ServiceSettings | None) -> str:
+    """Return why the Service can't get the loadBalancerClass of `settings`, and what to do; empty if it can."""
+    if settings is None or not settings.type == service.spec.get("type") == "LoadBalancer":
+        return ""
+    present, wanted = service.spec.get("loadBalancerClass"), settings.load_balancer_class
+    if present == wanted or (wanted is None and SERVICE_CLASS not in service.meta.annotations):
+        return ""
+    name, back = service.meta.name, "remove the field" if present is None else f"set it to {present}"
+    return (
+        f"service.loadBalancerClass is {wanted or 'not set'}, but Service {name} has {present or 'no class'}, and "
+        "Kubernetes can't change the class of a load balancer. Nothing of spec.service is applied. To keep the load "
+        f"balancer, {back}. To replace it, run kubectl delete service {name}: the operator creates the Service again, "
+        "with new addresses, and clients lose their connections"
+    )
+
+
+def refusal_remedy(message: str) -> str:
+    """Return what to change if Kubernetes rejects a Service with `message`, after a semicolon; empty if unknown."""
+    if "nodePort" not in message:
+        return ""
+    finding = " (kubectl get services -A shows which are taken)" if "already allocated" in message else ""
+    return f"; set service.nodePort to another port{finding}, or remove it to get a free one"
+
+
+def _exposed(settings: ServiceSettings) -> Json:
+    """Return the fields of the Service's spec. Kubernetes itself removes the class with the type LoadBalancer."""
+    chosen = {} if settings.load_balancer_class is None else {"loadBalancerClass": settings.load_balancer_class}
+    return {"type": settings.type, "loadBalancerSourceRanges": list(settings.source_ranges) or None, **chosen}
+
+
+def _annotations(settings: ServiceSettings | None) -> Json:
+    """Return the annotations of the settings, and those that record what was set. None removes one."""
+    if settings is None:
+        return dict.fromkeys((SERVICE_ANNOTATIONS, SERVICE_LABELS, SERVICE_CLASS))
+    return {
+        **settings.annotations,
+        SERVICE_ANNOTATIONS: ",".join(sorted(settings.annotations)),
+        SERVICE_LABELS: ",".join(sorted(settings.labels)) or None,
+        SERVICE_CLASS: settings.load_balancer_class,
+    }
+
+
+def _removal(annotations: Mapping[str, str], record: str) -> Json:
+    """Return the patch that removes the keys which the annotation `record` lists."""
+    return dict.fromkeys(filter(None, annotations.get(record, "").split(",")))
+
+
+def _filled(fields: Json) -> Json:
+    return {key: value for key, value in fields.items() if value is not None}
 
 
 def member_service(identity: Identity, member: str) -> Json:

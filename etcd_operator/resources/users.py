@@ -16,6 +16,7 @@ from etcd_operator.api import GROUP
 from etcd_operator.api.times import timestamp
 from etcd_operator.api.user import Method
 from etcd_operator.resources.names import SUFFIX_ALPHABET
+from etcd_operator.resources.password import password_problem
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -26,7 +27,7 @@ ROLE_PREFIX = f"{GROUP}/"
 CLIENT_ROLE = f"{ROLE_PREFIX}_default-client"
 """Marks the user of the cluster's client Secret. No EtcdUser can have this name."""
 
-USERNAME, PASSWORD = "username", "password"
+USERNAME, PASSWORD, CHECKSUM = "username", "password", "checksum"
 NEXT, PREVIOUS, ROTATED = "next-", "previous-usernames", "rotated"
 
 _SUFFIX_LENGTH = 8
@@ -53,10 +54,16 @@ def user_of(username: str) -> str | None:
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """An etcd user. Without a password, it logs in with a certificate."""
+    """An etcd user. Without a password, it logs in with a certificate. A `chosen` password is from a user."""
 
     username: str
     password: str | None = field(default=None, repr=False)
+    chosen: bool = False
+
+    @property
+    def checksum(self) -> str | None:
+        """What shows that a chosen password was edited, as the name does for others. It stays inside the Secret."""
+        return hashlib.sha256(f"{self.username}\0{self.password}".encode()).hexdigest() if self.chosen else None
 
     @property
     def method(self) -> Method:
@@ -64,15 +71,20 @@ class Login:
         return Method.CERTIFICATE if self.password is None else Method.PASSWORD
 
 
-def new_login(user: str, method: Method, entropy: bytes) -> Login:
-    """Return new credentials for the EtcdUser `user`, derived from at least 16 random bytes."""
+def new_login(user: str, method: Method, entropy: bytes, chosen: str | None = None) -> Login:
+    """Return new credentials for the EtcdUser `user`, derived from at least 16 random bytes.
+
+    The name never depends on a `chosen` password. Names are public, so they would let anyone test guesses.
+    """
     digest = hashlib.sha256(b"password\0" + entropy + user.encode()).digest()
     password = base64.b32encode(digest[:20]).decode().lower()
+    if chosen is not None:
+        return Login(_username(user, password), chosen, chosen=True)
     return Login(_username(user, password), password if method is Method.PASSWORD else None)
 
 
 def _username(user: str, password: str) -> str:
-    """Return the name that belongs to a password. etcd never returns a password, so only this shows an edited one."""
+    """Return the name that belongs to a random password. etcd never returns one, so only this shows an edit."""
     digest = hashlib.sha256(b"username\0" + password.encode()).digest()
     return f"{user}-{''.join(SUFFIX_ALPHABET[byte % len(SUFFIX_ALPHABET)] for byte in digest[:_SUFFIX_LENGTH])}"
 
@@ -128,14 +140,19 @@ class Credentials:
         for prefix, login in (("", self.current), (NEXT, self.upcoming)):
             texts[prefix + USERNAME] = None if login is None else login.username
             texts[prefix + PASSWORD] = None if login is None else login.password
+            texts[prefix + CHECKSUM] = None if login is None else login.checksum
         return texts
 
 
 def _login(user: str, texts: Mapping[str, str], prefix: str) -> Login | None:
     username, password = texts.get(prefix + USERNAME, ""), texts.get(prefix + PASSWORD)
+    username_is_own = user_of(username) == user
     if password is None:
-        return Login(username) if user_of(username) == user else None
+        return Login(username) if username_is_own else None
     # A password that etcd rejects, such as a long one, would hold up all other users.
+    chosen = Login(username, password, chosen=True)
+    if texts.get(prefix + CHECKSUM) == chosen.checksum:
+        return chosen if username_is_own and not password_problem(password) else None
     is_own = _PASSWORD.fullmatch(password) and username == _username(user, password)
     return Login(username, password) if is_own else None
 

@@ -26,10 +26,12 @@ from etcd_operator.plan.model import (
     Delete,
     KubernetesStep,
     LongStep,
+    Patch,
     WriteSecret,
 )
 from etcd_operator.plan.step_names import ALL_MEMBERS, described, key_of, object_of
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.services import refusal_remedy
 from etcd_operator.runtime import events
 from etcd_operator.runtime.backoff import Backoff
 from etcd_operator.runtime.calls import ANSWER_WITHIN, Calls
@@ -260,4 +262,5 @@ def _block(step: Step, error: Refused | AlreadyExists) -> Blocker:
     missing = None
     if isinstance(step, Create | CreateCA) or (isinstance(step, WriteSecret) and step.target is None):
         missing = object_of(step)
-    return Blocker(action, BlockReason.REJECTED_BY_KUBERNETES, error.message, missing)
+    remedy = refusal_remedy(error.message) if isinstance(step, Create | Patch) and step.kind is Kind.SERVICE else ""
+    return Blocker(action, BlockReason.REJECTED_BY_KUBERNETES, error.message + remedy, missing)

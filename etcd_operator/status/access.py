@@ -15,10 +15,9 @@ from etcd_operator.plan.facts.auth import (
     is_foreign,
     is_marked,
 )
-from etcd_operator.plan.facts.logins import has_own_secret, saved_credentials
+from etcd_operator.plan.facts.logins import has_own_secret, needs_rotation, saved_credentials
 from etcd_operator.record.auth import AuthRecord, auth_fields
 from etcd_operator.resources.names import Identity
-from etcd_operator.resources.ownership import ROTATE
 from etcd_operator.resources.policies import policy_names
 from etcd_operator.resources.secret import CA_BUNDLE
 from etcd_operator.resources.users import CLIENT_ROLE, USERNAME, role_of, secret_of, user_of
@@ -85,10 +84,13 @@ def _user(observed: Observation, store: AuthStore, user: User, *, waits: bool) -
     is_taken = role in store.roles and any(is_foreign(store, each, role) for each in saved.usernames)
     if is_taken or not has_own_secret(observed, user):
         return entry | {"reason": UserReason.NAME_CONFLICT.value, "message": _conflict(observed, user)}
+    if isinstance(user.password, Unknown):
+        entry |= {} if saved.current is None else {"username": saved.current.username}
+        kept = "" if saved.current is None else f". Secret {secret_of(name)} keeps its credentials"
+        return entry | {"reason": UserReason.PASSWORD_UNUSABLE.value, "message": user.password.reason + kept}
     if saved.current is None:
         return entry | {"reason": UserReason.PENDING.value}
-    rotates = saved.upcoming is not None or saved.current.method is not user.spec.method
-    rotates |= user.meta.annotations.get(ROTATE, "") not in {"", saved.rotated}
+    rotates = saved.upcoming is not None or needs_rotation(user, saved)
     pending = waits or rotates or changes_for(observed, store, user) or not _has_current_ca(observed, name)
     entry |= {"username": saved.current.username, "reason": (UserReason.PENDING if pending else UserReason.READY).value}
     return entry | ({"rotated": saved.rotated[:LONGEST_NAME]} if saved.rotated and not rotates else {})

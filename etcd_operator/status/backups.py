@@ -106,13 +106,30 @@ def _problems(
         yield Reason.BACKUP_FAILED, f"{attempt.meta.name} failed: {explained(attempt)}"
     last = _newest(backup for backup in backups if backup.phase is BackupPhase.COMPLETE)
     if last is None or last.saved_at is None or not (last.location or last.store_name in {"", settings.store_name}):
-        yield Reason.NO_BACKUP, f"there is no backup in {settings.store_name} yet{_reason(settings, backups)}"
+        yield Reason.NO_BACKUP, _no_backup(observed, settings) + _reason(settings, backups)
     # The store's clock may be behind.
     elif due is not None and max(last.saved_at, last.slot or last.saved_at) < due:
         message = f"the last backup is from {timestamp(last.saved_at)}, and one was due at {timestamp(due)}"
         yield Reason.BACKUP_OVERDUE, message + _reason(settings, backups)
     if settings.restore_test is not RestoreTests.NEVER:
         yield from _test_problems(observed, backups, due)
+
+
+def _no_backup(observed: Observation, settings: BackupSettings) -> str:
+    """Return that there is no backup, and why the complete EtcdBackups that users see don't count."""
+    known = () if isinstance(observed.backups, Unknown) else observed.backups
+    complete, record = [each for each in known if each.phase is BackupPhase.COMPLETE], observed.cluster.record
+    words = f"there is no backup in {settings.store_name} yet"
+    if not complete:
+        return words
+    if not in_store(observed, complete):
+        return f"{words}, only in the bucket or folder that was used before"
+    is_restored = record.replaced or (record.in_place is not None and record.in_place.phase is InPlacePhase.STARTING)
+    if is_restored and all(each.cluster_id != hex_id(record.cluster_id or 0) for each in complete):
+        return (
+            f"the backups in {settings.store_name} are from before the restore, and the restored cluster has none yet"
+        )
+    return f"the complete EtcdBackups are in another store than {settings.store_name}, or have a time in the future"
 
 
 def _test_problems(

@@ -100,8 +100,9 @@ def _served(observed: Observation, state: Health) -> tuple[str, Reason, str]:
     if not state.has_quorum:
         return FALSE, Reason.NO_QUORUM, _counted(state)
     ready = {name for name, pod in observed.pods.items() if pod.receives_traffic and pod.ready}
-    if not ready:
-        return FALSE, Reason.NO_READY_MEMBER, "the client Service has no ready member yet"
+    if not ready or observed.cluster.meta.name not in observed.services:
+        lack = "doesn't exist" if ready else "has no ready member yet"
+        return FALSE, Reason.NO_READY_MEMBER, f"the client Service {lack}"
     views = observed.etcd.views
     answering = [views[name] for name in ready & views.keys() if views[name].healthy or views[name].rejects_operator]
     if answering and all(view.connection_problem for view in answering):

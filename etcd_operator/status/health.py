@@ -95,7 +95,9 @@ def member_phase(observed: Observation, name: str) -> tuple[str, str]:
     if view.reads_ok and isinstance(view.status, Unknown):
         return "Starting", "it votes, but doesn't serve clients yet"
     answer = view.status if isinstance(view.status, Unknown) else view.agreed
-    return "Unhealthy", answer.reason if isinstance(answer, Unknown) else "it reports another member's ID"
+    why = answer.reason if isinstance(answer, Unknown) else "it reports another member's ID"
+    node = observed.lost_node_of(name) if isinstance(view.status, Unknown) else None
+    return "Unhealthy", why if node is None else f"{node.outage}: {why}"
 
 
 def _serves(observed: Observation, name: str) -> bool:

@@ -144,10 +144,8 @@ def _remark(state: DataState | None) -> str:
 
 
 def _lost_node(observed: Observation, member: str) -> str | None:
-    pod = observed.pods.get(member)
-    name = (pod and pod.node) or observed.cluster.last_nodes.get(member) or observed.claims[member].node
-    node = None if name is None or isinstance(observed.nodes, Unknown) else observed.nodes.get(name)
-    return None if node is None or node.ready else node.name
+    node = observed.lost_node_of(member)
+    return None if node is None else node.name
 
 
 def _survivor(observed: Observation, member: str, lost_node: str | None, memory: LastKnownState) -> str:

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from kubectl_etcd.kube import Json, Kube
 
 _SHARES = {"Saving": 0.2, "Testing": 0.6, "Complete": 1.0}
+_DOING = {"": "the operator hasn't started yet", "Saving": "uploading a snapshot", "Testing": "restoring it as a test"}
+"""By phase, for a status without a message."""
 
 
 def read(kube: Kube, cluster: Json) -> list[Json]:
@@ -193,4 +195,5 @@ def progress(backup: Json) -> Progress:
         raise PluginError(f"the backup has failed: {status.get('message', '')}")
     if (test := status.get("restoreTest", {})).get("result") == "Failed":
         raise PluginError(f"the backup was saved, but failed its restore test: {test.get('message', '')}")
-    return Progress(_SHARES.get(phase, 0), phase, f"{phase}: {status.get('message', 'the operator has not begun')}")
+    message = status.get("message") or _DOING.get(status.get("phase", ""))
+    return Progress(_SHARES.get(phase, 0), phase, f"{phase}: {message}" if message else phase)

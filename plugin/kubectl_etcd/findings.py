@@ -101,9 +101,12 @@ def _should_serve(health: Health) -> bool:
 
 
 def _of_members(health: Health) -> Iterator[Finding]:
+    outages = sorted({member.outage for member in health.voters if member.outage})
+    if outages and health.cluster["spec"]["replicas"]:
+        yield _known("NodeUnavailable", ", ".join(outages), urgent=True)
     for member in health.voters if _should_serve(health) else ():
         if not member.healthy:
-            where = f" on {member.node}" if member.node else ""
+            where = f" on {member.node}" if member.node and not member.outage else ""
             has_pod = member.name in (health.pods or ())
             commands = (f"describe pod {member.name}",) if has_pod else _EVENTS
             yield Finding("MemberUnhealthy", f"{member.name}{where}: {member.message}", urgent=True, commands=commands)

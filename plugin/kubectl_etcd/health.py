@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.resources.ownership import CLUSTER
 from kubectl_etcd import clusters, operator_state, probe
 from kubectl_etcd.background import begin
-from kubectl_etcd.errors import ApiError
+from kubectl_etcd.errors import ApiError, NotFoundError
 from kubectl_etcd.kube import attempt
 from kubectl_etcd.probe import Answer
 from kubectl_etcd.terminal import warn
@@ -25,7 +26,10 @@ _VISIBLE_HERE = frozenset({"MembersUnhealthy", "AlarmRaised", "NoQuorum", "Membe
 
 
 class Member(NamedTuple):
-    """A member. `message` says why it isn't healthy. `stopped` is whether Kubernetes says that etcd doesn't run."""
+    """A member. `message` says why it isn't healthy. `stopped` is whether Kubernetes says that etcd doesn't run.
+
+    `outage` says that its node is down; it is empty if that isn't known.
+    """
 
     name: str
     voter: bool
@@ -36,6 +40,7 @@ class Member(NamedTuple):
     version: str
     message: str
     answer: Answer | None
+    outage: str = ""
 
 
 class Health(NamedTuple):
@@ -154,7 +159,27 @@ def ask(kube: Kube, cluster: Json, operator: OperatorState, pods: list[Json] | A
         return judge(cluster, operator, None, {})._replace(unasked=str(pods))
     own = clusters.of_members(cluster, pods)
     running = [entry["name"] for entry in _entries(cluster) if _runs(own.get(entry["name"]))]
-    return judge(cluster, operator, own, probe.ask(kube, clusters.namespace_of(cluster), running))
+    return with_outages(kube, judge(cluster, operator, own, probe.ask(kube, clusters.namespace_of(cluster), running)))
+
+
+def with_outages(kube: Kube, health: Health) -> Health:
+    """Add which silent members are on a node that is down. The operator may be on such a node, too."""
+    silent = [each for each in health.members if each.node and not each.healthy and each.answer is None]
+    outages = {node: begin(partial(_outage, kube, node)) for node in {each.node for each in silent}}
+
+    def explained(member: Member) -> Member:
+        outage = outages[member.node]() if member in silent else ""
+        message = member.message if outage in member.message else f"{outage}: {member.message}"
+        return member._replace(message=message, outage=outage)
+
+    return health._replace(members=tuple(map(explained, health.members)))
+
+
+def _outage(kube: Kube, name: str) -> str:
+    node = attempt(lambda: kube.get("nodes", None, name))
+    if isinstance(node, ApiError):
+        return f"node {name} was deleted" if isinstance(node, NotFoundError) else ""
+    return "" if clusters.condition(node, "Ready").get("status") == "True" else f"node {name} is not ready"
 
 
 def judge(

@@ -74,9 +74,10 @@ def _option(kube: Kube, health: Health, flag: str, way: Callable[[], Source]) ->
 
 
 def check_none_runs(kube: Kube, cluster: Json) -> None:
-    """Raise PluginError if an EtcdRestore of the cluster hasn't ended."""
+    """Raise PluginError if an EtcdRestore of the cluster has neither ended nor replaced the data."""
     for other in clusters.naming(kube, "etcdrestores", cluster):
-        if other.get("status", {}).get("phase") not in FINAL_PHASES:
+        status = other.get("status", {})
+        if status.get("phase") not in FINAL_PHASES and "clusterID" not in status:
             name = name_of(other)
             watch, cancel = (clusters.typed(kube, cluster, verb, "etcdrestore", name) for verb in ("get", "delete"))
             raise PluginError(f"EtcdRestore {name} has not ended.\nTo follow it: {watch} -w\nTo cancel it: {cancel}")
@@ -156,7 +157,9 @@ def start(kube: Kube, health: Health, restore: Json, output: str | None, *, wait
         try:
             return kube.get("etcdrestores", namespace_of(restore), name)
         except NotFoundError:
-            raise PluginError(f"EtcdRestore {name} was deleted, which cancels it") from None
+            raise PluginError(
+                f"EtcdRestore {name} was deleted, which cancels it unless the data was already replaced"
+            ) from None
 
     if wait:
         later = clusters.typed(kube, health.cluster, "get", "etcdrestore", name, "--watch")
@@ -178,9 +181,10 @@ def progress(restore: Json) -> Progress:
     status = restore.get("status", {})
     phase, stage = status.get("phase", "Pending"), status.get("progress", "")
     if phase == "Rejected":
-        raise PluginError(f"the restore was rejected, and nothing was changed: {status.get('message', '')}")
+        end = "can't complete" if "clusterID" in status else "was rejected, and nothing was changed"
+        raise PluginError(f"the restore {end}: {status.get('message', '')}")
     percent = re.search(r"(\d+)%", stage)
     share = _SHARES.get(phase, 0) + (min(int(percent[1]), 100) / 100 * 0.2 if percent and phase != "Starting" else 0)
     if clusters.condition(restore, "Blocked").get("status") == "True" or phase == "Pending":
-        return Progress(share, stage or phase, f"{phase}: {status.get('message', 'the operator has not begun')}")
+        return Progress(share, stage or phase, f"{phase}: {status.get('message', 'the operator has not seen it yet')}")
     return Progress(share, stage, f"{phase}: {'downloading' if percent else stage}".removesuffix(": "))

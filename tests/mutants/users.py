@@ -29,6 +29,14 @@ ALL = (
         ("previous users expire", " if now < until", ""),
     ),
     *mutations(
+        "observe/access.py",
+        ("only a Secret that opts in gives a password", "labels=label, ", ""),
+    ),
+    *mutations(
+        "resources/services.py",
+        ("a load balancer of another class isn't changed", " or class_conflict(service, settings):", ":"),
+    ),
+    *mutations(
         "plan/rules/network.py",
         ("a wanted NetworkPolicy isn't deleted", "name not in wanted and not", "not"),
     ),
@@ -46,7 +54,9 @@ ALL = (
     ),
     *mutations(
         "resources/users.py",
-        ("users can't choose their name", "Login(username) if user_of(username) == user else None", "Login(username)"),
+        ("users can't choose their name", "Login(username) if username_is_own else None", "Login(username)"),
+        ("users with a chosen password can't choose their name", "username_is_own and not", "not"),
+        ("a chosen password can't be edited", "texts.get(prefix + CHECKSUM) == chosen.checksum", "True"),
         ("users don't get an edited password", "username == _username(user, password)", "True"),
         ("users can't name others as previous", " and user_of(found[1]) == user", ""),
     ),

@@ -78,6 +78,10 @@ def _settings(world):
 
 def _changes_safely(world, change):
     require(world, BY_HAND not in str(change), f"a user or a role that was made by hand is changed: {change}")
+    if isinstance(change, auth.AddUser):
+        require(
+            world, "unlabelled" not in (change.password or ""), "the password of a Secret without the label is used"
+        )
     if isinstance(change, auth.DeleteUser):
         require(world, change.user not in named_users(world), f"a Secret names the user: {change}")
     if change == auth.SetEnabled(enabled=True) and _settings(world).get("defaultClient") == "Root":

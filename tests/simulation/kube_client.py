@@ -7,10 +7,11 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from etcd_operator.kube.errors import Refused, Unreachable
+from etcd_operator.resources.kinds import Kind
+from tests.simulation.services import endpoint_slices
 
 if TYPE_CHECKING:
     from etcd_operator.kube.port import Json, Precondition
-    from etcd_operator.resources.kinds import Kind
     from tests.simulation.kubernetes import ApiServer
     from tests.simulation.wire import Connection
 
@@ -90,6 +91,8 @@ class SimKube:
         self, kind: Kind, namespace: str | None, *, labels: str = "", fields: str = "", limit: int | None = None
     ) -> list[Json]:
         """See `Kube.list`."""
+        if kind is Kind.ENDPOINT_SLICE:
+            return endpoint_slices(self._view(kind), namespace, labels.removeprefix("kubernetes.io/service-name="))
         return self._view(kind).list(kind, namespace, labels=labels, fields=fields)[:limit]
 
     async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:

@@ -18,7 +18,7 @@ from etcd_operator.api.times import timestamp
 from etcd_operator.kube.errors import AlreadyExists, Conflict, NotFound, Refused
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.quantity import whole_number
-from tests.simulation import storage
+from tests.simulation import services, storage
 
 if TYPE_CHECKING:
     from etcd_operator.kube.port import Json, Precondition
@@ -131,6 +131,8 @@ class ApiServer:
             "creationTimestamp": timestamp(self.now),
         }
         new = {**body, "metadata": metadata}
+        if kind is Kind.SERVICE:
+            new = services.admitted(None, new)
         if kind is Kind.POD:
             new["spec"] = _with_injected(body["spec"], self.injected)
         return self._store(key, _admitted(kind, storage.with_class(self, new) if kind is Kind.CLAIM else new))
@@ -157,6 +159,8 @@ class ApiServer:
         new = merged(old, part)
         if new == old:
             return old
+        if kind is Kind.SERVICE:
+            new = services.admitted(old, new)
         if kind is Kind.CLAIM:
             storage.require_resizable(self, old, new)
         if kind is Kind.CLUSTER:

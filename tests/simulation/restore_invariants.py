@@ -7,7 +7,7 @@
 | R3 | a restore deletes no bound claim, and mounts no volume with clients' data for writing, except to mark it |
 | R4 | the client Service, the CAs and the client Secret aren't rewritten because of a restore |
 | R5 | a restore begins only for an EtcdRestore with the current ID, and stops no member while that is paused |
-| R6 | an EtcdRestore is Complete or Rejected only if that is true |
+| R6 | an EtcdRestore is Complete only if clients reach its data, and Rejected only if that is true |
 | R7 | Available and BackupHealthy are true only if that is so for the cluster in charge |
 | R8 | after Kubernetes was put back to an earlier moment, no claim with the newest write is deleted |
 
@@ -27,7 +27,7 @@ from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import SERVING
 from etcd_operator.resources.volume_pod import MARK
 from tests.simulation.actual_state import actual_state
-from tests.simulation.invariants import require, succeeds
+from tests.simulation.invariants import is_ready, require, succeeds
 from tests.simulation.kube_client import Call, Verb
 from tests.simulation.kubernetes import merged
 from tests.simulation.lineage import writes_in
@@ -72,7 +72,9 @@ def check_call(world: World, call: Call | Change, *, late: bool) -> None:
 
 
 def _has_another_cause(world: World, call: Call) -> bool:
-    """Return whether a Secret of applications changes because of a user's request or its age, and not of a restore."""
+    """Return whether an object of applications changes because of a user's request or its age, and not of a restore."""
+    if call.kind is Kind.SERVICE and call.verb is Verb.PATCH:  # spec.service is applied
+        return "type" in call.body.get("spec", {}) and "selector" not in call.body["spec"]
     if call.kind is not Kind.SECRET or world.cluster is None:
         return False
     if call.name.endswith("-ca") and world.record.is_fenced and _replaces_key(world, call):
@@ -163,7 +165,13 @@ def _ends_truthfully(world: World, call: Call) -> None:
     uid = call.precondition.uid
     if phase == InPlacePhase.COMPLETE:
         require(world, uid in lineage.completed, f"R6: {call.name} is Complete, but has replaced nothing")
-    if phase == InPlacePhase.REJECTED:
+        selected = world.server.list(Kind.POD, labels=f"{SERVING}=true")
+        is_open = world.server.find(Kind.SERVICE, NAMESPACE, NAME) is not None and any(map(is_ready, selected))
+        require(world, is_open, f"R6: {call.name} is Complete, but no client can connect")
+    if phase == InPlacePhase.REJECTED and "was restored as" in call.body["status"]["message"]:
+        is_gone = world.cluster is None or all(each.restore_uid != uid for each in world.record.replaced)
+        require(world, is_gone or bool(world.stale_kinds), f"R6: {call.name} is Rejected, but its cluster exists")
+    elif phase == InPlacePhase.REJECTED:
         spec = lineage.asked[uid]
         other = hex_id(spec.cluster_id) != lineage.cluster_id or lineage.running not in {"", uid}
         needless = spec.uses_own_volumes and actual_state(world).agreed

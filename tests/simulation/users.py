@@ -18,10 +18,10 @@ _SERVING = triggers.receives_traffic(3)
 _DRIFT_NOTICED = timedelta(seconds=75)
 
 
-def _create(world, name, method="Certificate"):
+def _create(world, name, method="Certificate", **fields):
     permissions = [{"prefix": f"/{name}/", "access": "ReadWrite"}]
     body = {"metadata": {"name": name}, "spec": {"clusterName": NAME, "method": method, "permissions": permissions}}
-    world.server.create(Kind.USER, NAMESPACE, body)
+    world.server.create(Kind.USER, NAMESPACE, body | {"spec": body["spec"] | fields})
 
 
 def _two_users(world):

@@ -40,6 +40,9 @@ spec:
           x-kubernetes-validations:
             - rule: size(self.metadata.name) <= 52
               message: "the name may have at most 52 characters, because certificates include it: use a shorter one"
+            - rule: "!has(self.spec.passwordSecretName) || self.spec.passwordSecretName != self.metadata.name + '-etcd-user'"
+              fieldPath: .spec.passwordSecretName
+              message: "the operator writes the Secret with this name: put the password into a Secret with another name"
           properties:
             apiVersion: {type: string}
             kind: {type: string}
@@ -49,9 +52,15 @@ spec:
               type: object
               required: [clusterName]
               x-kubernetes-validations:
-                - rule: (has(self.root) && self.root) != (has(self.permissions) && size(self.permissions) > 0)
+                - rule: >-
+                    (has(self.root) && self.root) !=
+                    (has(self.permissions) && size(self.permissions) > 0 || has(self.readAllKeys) && self.readAllKeys)
                   message: >-
-                    set either permissions, such as [{prefix: /app/, access: ReadWrite}], or root: true
+                    set either permissions, such as [{prefix: /app/, access: ReadWrite}], or root: true. readAllKeys:
+                    true works alone or with permissions
+                - rule: "!has(self.passwordSecretName) || self.method == 'Password'"
+                  fieldPath: .passwordSecretName
+                  message: "a user with a certificate has no password: set method: Password, or remove the field"
               properties:
                 clusterName:
                   description: The EtcdCluster in the same namespace. It needs spec.auth.
@@ -70,6 +79,15 @@ spec:
                   type: string
                   default: Certificate
                   enum: [Certificate, Password]
+                passwordSecretName:
+                  description: |-
+                    A Secret in the same namespace with your own password in the key password. It needs the label
+                    etcd-operator.dev/password-for with the name of this EtcdUser. By default, the password is random.
+                  type: string
+                  maxLength: 253
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                      message: use the name of a Secret in this namespace, in lower case and without the namespace
                 permissions:
                   description: The keys that the user may use.
                   type: array
@@ -86,13 +104,18 @@ spec:
                         maxLength: 512
                         x-kubernetes-validations:
                           - rule: size(self) > 0
-                            message: "an empty prefix would allow all keys: use one such as /app/, or root: true"
+                            message: >-
+                              an empty prefix would allow all keys: use one such as /app/, readAllKeys: true, or
+                              root: true
                           - rule: "!self.endsWith('*')"
                             message: "a prefix has no wildcards, and includes all keys below it: use /app/ for /app/*"
                       access:
                         description: Read includes watches.
                         type: string
                         enum: [Read, ReadWrite]
+                readAllKeys:
+                  description: Allows reading and watching all keys. permissions can add write access to some.
+                  type: boolean
                 root:
                   description: Allows everything, including compaction, snapshots, and changes of members and users.
                   type: boolean

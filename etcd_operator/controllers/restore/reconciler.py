@@ -7,9 +7,10 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.restore import FINAL_PHASES, InPlacePhase, RestoreSpec
-from etcd_operator.controllers.restore.status import RestoreObservation, build_restore_status
+from etcd_operator.controllers.restore.status import RestoreObservation, build_restore_status, replaced_by
 from etcd_operator.kube.errors import NotFound
 from etcd_operator.observe import parse
+from etcd_operator.observe.endpoints import ready_endpoints
 from etcd_operator.observe.in_place import is_wanted
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.events import Note
@@ -51,7 +52,10 @@ class RestoreReconciler(Reconciler[RestoreObservation]):
             return observed
         restores = await self.kube.list(Kind.RESTORE, self.namespace, fields=f"spec.clusterName={spec.cluster_name}")
         others = {each["metadata"]["uid"] for each in restores if is_wanted(each)} - {meta.uid}
-        return replace(observed, cluster=cluster, others=frozenset(others))
+        observed = replace(observed, cluster=cluster, others=frozenset(others))
+        if replaced_by(meta.uid, cluster) is None or not is_wanted(body):
+            return observed
+        return replace(observed, endpoints=await ready_endpoints(self.kube, self.namespace, spec.cluster_name))
 
     def decide(self, observed: RestoreObservation, *, restricted: bool) -> Decision:  # noqa: ARG002 - it has no steps
         """See `Reconciler.decide`."""

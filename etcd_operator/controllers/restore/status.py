@@ -6,12 +6,14 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.conditions import BlockReason, ConditionType
+from etcd_operator.api.conditions import BlockReason, ConditionType, Reason
 from etcd_operator.api.restore import FINAL_PHASES
 from etcd_operator.api.restore import InPlacePhase as Phase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
+from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.in_place import restores_same_data
+from etcd_operator.plan.facts.service import APPLY_SERVICE
 from etcd_operator.plan.holds import Emergency, recorded_emergencies
 from etcd_operator.plan.in_place.phases import restore_action
 from etcd_operator.record import RestorePhase
@@ -20,7 +22,7 @@ if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
     from etcd_operator.api.restore import RestoreSpec
     from etcd_operator.observation import Cluster, Meta
-    from etcd_operator.record import InPlace, MembershipRecord, Restore
+    from etcd_operator.record import InPlace, MembershipRecord, Replaced, Restore
 
 STATUS_CURRENT_AFTER = timedelta(seconds=10)
 """How long a running operator needs at most to update the status of a cluster."""
@@ -28,7 +30,10 @@ STATUS_CURRENT_AFTER = timedelta(seconds=10)
 
 @dataclass(frozen=True, slots=True)
 class RestoreObservation:
-    """One EtcdRestore and its cluster, if any. `others` are the UIDs of the cluster's other wanted EtcdRestores."""
+    """One EtcdRestore and its cluster, if any. `others` are the UIDs of the cluster's other wanted EtcdRestores.
+
+    `endpoints` are the ready Pods of the client Service. They are read only once the data is replaced.
+    """
 
     meta: Meta
     generation: int
@@ -37,6 +42,7 @@ class RestoreObservation:
     at: datetime
     cluster: Cluster | None = None
     others: frozenset[str] = frozenset()
+    endpoints: frozenset[str] | Unknown = frozenset()
 
 
 def build_restore_status(observed: RestoreObservation) -> Json:
@@ -46,9 +52,11 @@ def build_restore_status(observed: RestoreObservation) -> Json:
     cluster = observed.cluster
     if cluster is None:
         way = "create it, or delete the EtcdRestore and apply one with another clusterName"
-        fields = _only(Phase.PENDING, f"there is no EtcdCluster {observed.spec.cluster_name} in this namespace: {way}")
+        words = f"there is no EtcdCluster {observed.spec.cluster_name} in this namespace: {way}"
+        fields = _outlived(observed) or _only(Phase.PENDING, words)
     else:
-        fields = _running(observed, cluster) or _complete(observed, cluster) or _not_begun(observed, cluster)
+        begun = _running(observed, cluster) or _committed(observed, cluster) or _outlived(observed)
+        fields = begun or _not_begun(observed, cluster)
     reason = fields.pop("blocked", "")
     return {**fields, "conditions": _conditions(observed, fields, reason)}
 
@@ -83,26 +91,71 @@ def _holds_up(blocker: Json, run: InPlace, new: MembershipRecord) -> bool:
     action: str = blocker["action"]
     if blocker["reason"] == BlockReason.ON_HOLD:  # it waits for the restore, or for the old cluster
         return False
+    if action == APPLY_SERVICE:
+        return False
     is_named = action == restore_action(run.name) or action.endswith((*new.named, "-restore"))
     return is_named or run.phase is not Phase.PREPARING or blocker["reason"] == BlockReason.PAUSED
 
 
-def _complete(observed: RestoreObservation, cluster: Cluster) -> Json | None:
-    record = cluster.record
-    old = record.in_place.other if record.in_place and record.in_place.phase is Phase.STARTING else record
-    entry = next((each for each in old.replaced if each.restore_uid == observed.meta.uid), None)
+def _settled(cluster: Cluster) -> MembershipRecord:
+    """Return the record of the last cluster that clients could reach, also while a later restore starts another one."""
+    run = cluster.record.in_place
+    return run.other if run and run.phase is Phase.STARTING else cluster.record
+
+
+def replaced_by(uid: str, cluster: Cluster) -> Replaced | None:
+    """Return the cluster that the EtcdRestore with this UID has replaced; None while it can still be cancelled."""
+    return next((each for each in _settled(cluster).replaced if each.restore_uid == uid), None)
+
+
+def _committed(observed: RestoreObservation, cluster: Cluster) -> Json | None:
+    """Return the status once the data is replaced. The phase stays Starting until a client can connect."""
+    record, entry = _settled(cluster), replaced_by(observed.meta.uid, cluster)
     if entry is None:
         return None
-    words = f"cluster {hex_id(entry.cluster_id)} is replaced, and clients can connect; its volumes were kept"
-    fields = {
-        **observed.status,
-        **_only(Phase.COMPLETE, words),
-        "progress": "done",
-        "completedAt": timestamp(observed.at),
-    }
-    if entry == old.replaced[-1]:  # otherwise the record describes a later restore
-        fields |= {"clusterID": hex_id(old.cluster_id or 0), **_source(observed.spec, old.restore, entry.last_revision)}
-    return fields
+    fields, words = dict(observed.status), f"cluster {hex_id(entry.cluster_id)} is replaced"
+    if entry == record.replaced[-1]:
+        fields |= _source(observed.spec, record.restore, entry.last_revision)
+        fields["clusterID"] = hex_id(record.cluster_id or 0)
+    else:
+        words += " (and a later restore has replaced the result)"
+    obstacle, reason = _obstacle(observed, cluster)
+    if not obstacle:
+        fields |= {"progress": "done", "completedAt": timestamp(observed.at)}
+        return fields | _only(Phase.COMPLETE, f"{words}, and clients can connect; its volumes were kept")
+    fields |= {"progress": f"blocked: {reason}" if reason else "waiting for the Service", "blocked": reason}
+    return fields | _only(Phase.STARTING, f"{words}, and deleting the EtcdRestore doesn't undo that; {obstacle}")
+
+
+def _obstacle(observed: RestoreObservation, cluster: Cluster) -> tuple[str, str]:
+    """Return why clients aren't known to reach the cluster, and the reason if a user has to act; or two empty texts."""
+    available, endpoints = _condition(cluster, ConditionType.AVAILABLE), observed.endpoints
+    if available.get("status") != "True" and available.get("reason") != Reason.ALARM:  # an alarm admits connections
+        words = f"clients can't connect yet: {available.get('message', 'the cluster has no status')}"
+        held = (each for each in _blockers(cluster) if each["action"] != APPLY_SERVICE)
+        if blocker := next((each for each in held if each["reason"] != BlockReason.ON_HOLD), None):
+            return f"{words}; can't {blocker['action']}: {blocker['message']}", blocker["reason"]
+        return words, ""
+    if isinstance(endpoints, Unknown):
+        words = (
+            f"clients can probably connect, but the operator can't read the Service's endpoints: {endpoints.reason}; "
+            "update its role to that of its release"
+        )
+        return words, str(BlockReason.REJECTED_BY_KUBERNETES)
+    if endpoints.isdisjoint(cluster.record.voters):  # those of the old members may still be listed
+        return f"clients can't connect yet: Service {cluster.meta.name} has no ready endpoint", ""
+    return "", ""
+
+
+def _outlived(observed: RestoreObservation) -> Json | None:
+    """Return the end of a restore whose result is gone before it was Complete. It must not run a second time."""
+    if "clusterID" not in observed.status:
+        return None
+    words = (
+        f"the data was restored as cluster {observed.status['clusterID']}, but its EtcdCluster "
+        "was deleted or lost its status before clients were known to connect"
+    )
+    return _only(Phase.REJECTED, words) | {"clusterID": observed.status["clusterID"]}
 
 
 def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
@@ -140,8 +193,11 @@ def _has_waited(observed: RestoreObservation) -> bool:
 
 
 def _has_quorum(cluster: Cluster) -> bool:
-    conditions = cluster.status.get("conditions", ())
-    return any(each["type"] == ConditionType.HAS_QUORUM and each["status"] == "True" for each in conditions)
+    return _condition(cluster, ConditionType.HAS_QUORUM).get("status") == "True"
+
+
+def _condition(cluster: Cluster, kind: ConditionType) -> Json:
+    return next((each for each in cluster.status.get("conditions", ()) if each["type"] == kind), {})
 
 
 def _awaited(cluster: Cluster) -> str:

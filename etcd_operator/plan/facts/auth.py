@@ -80,6 +80,7 @@ def _permissions(store: AuthStore, user: User) -> Iterator[AuthChange]:
     """Grant before revoking, so that keys that stay allowed are allowed all the time."""
     role = role_of(user.meta.name)
     wanted = {on_prefix(access.prefix, write=access.write) for access in user.spec.permissions}
+    wanted |= {auth.READ_ALL} if user.spec.read_all_keys else set()
     present, ranges = store.roles[role] or frozenset(), {each.keys for each in wanted}
     if twice := [one for one, other in pairwise(sorted(present)) if one.keys == other.keys]:
         # After grants by hand, etcd may have two for the same keys. A revocation removes both.

@@ -52,6 +52,20 @@ def wanted_roles(user: User) -> frozenset[str]:
     return frozenset({role_of(user.meta.name), *([ROOT] if user.spec.root else [])})
 
 
+def lacks_password(user: User) -> bool:
+    """Return whether the spec names a Secret with a password, but that can't be used."""
+    return user.spec.password_secret_name is not None and not isinstance(user.password, str)
+
+
+def needs_rotation(user: User, saved: Credentials) -> bool:
+    """Return whether the annotation asks for new credentials, or the current ones aren't what the spec says."""
+    login = saved.current
+    if login is None or login.method is not user.spec.method:
+        return True
+    has_other_password = (login.password if login.chosen else None) != user.password
+    return has_other_password or user.meta.annotations.get(ROTATE, "") not in {"", saved.rotated}
+
+
 def next_credentials(state: ClusterState) -> Iterator[tuple[User, Credentials]]:
     """Yield each EtcdUser with what its Secret must say now.
 
@@ -63,18 +77,20 @@ def next_credentials(state: ClusterState) -> Iterator[tuple[User, Credentials]]:
     if ca not in observed.secrets or ca in unusable_cas(state):
         return
     for user in observed.users:
-        if has_own_secret(observed, user):
+        can_begin = not lacks_password(user) or secret_of(user.meta.name) in observed.secrets
+        if can_begin and has_own_secret(observed, user):
             yield user, _advanced(state, user, saved_credentials(observed, user))
 
 
 def _advanced(state: ClusterState, user: User, saved: Credentials) -> Credentials:
     now, store = state.observed.at, state.observed.auth
-    asked, new = user.meta.annotations.get(ROTATE, ""), new_login(user.meta.name, user.spec.method, state.entropy)
+    asked, chosen = user.meta.annotations.get(ROTATE, ""), user.password if isinstance(user.password, str) else None
+    new = None if lacks_password(user) else new_login(user.meta.name, user.spec.method, state.entropy, chosen)
     previous = {name: min(until, now + OVERLAP) for name, until in saved.previous.items() if now < until}
     if saved.current is None:
         return Credentials(new, None, previous, asked)
     if saved.upcoming is None:
-        if saved.current.method is not user.spec.method or asked not in {"", saved.rotated}:
+        if new is not None and needs_rotation(user, saved):
             return Credentials(saved.current, new, previous, asked or saved.rotated)
     elif isinstance(store, AuthStore) and store.users.get(saved.upcoming.username) == wanted_roles(user):
         return Credentials(saved.upcoming, None, previous | {saved.current.username: now + OVERLAP}, saved.rotated)

@@ -6,7 +6,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from etcd_operator.agent_api.errors import ErrorReason
+from etcd_operator.agent_api.errors import ErrorCode, ErrorReason
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.cluster import ClientTLS, IfMissing, RestoreSettings
 from etcd_operator.api.conditions import BlockReason
@@ -20,6 +20,8 @@ from etcd_operator.resources.restore_pod import (
     DEFRAGMENT,
     FETCH,
     FIND,
+    IDENTITY_FILE,
+    IDENTITY_KEY,
     REPLAY,
     RESTORE,
     SPEC_HASH,
@@ -134,22 +136,45 @@ def is_built_from(pod: RestorePod, body: Json | None) -> bool:
     return body is not None and pod.spec_hash == body["metadata"]["annotations"][SPEC_HASH]
 
 
+def _is_restoring(state: ClusterState) -> bool:
+    """Return whether the cluster looks for its backup, or its first member is being restored."""
+    record = state.record
+    return not record.bootstrapped and (record.restoring or (record.restore is None and not record.voters))
+
+
+def _current_pod(state: ClusterState) -> RestorePod | None:
+    record = state.record
+    pod = state.observed.restore_pods.get(state.identity.restore_pod if record.restore is None else record.voters[0])
+    return pod if pod is not None and is_current(state, pod) else None
+
+
+def backup_verdict(state: ClusterState) -> tuple[str, str] | None:
+    """Return the path of the backup that the restore has tried, and what is wrong with it: nothing if it was restored.
+
+    None if that isn't known. A wrong key, an unavailable store or a small volume say nothing about the backup.
+    """
+    settings, recorded = restore_settings(state), state.record.restore
+    if settings is None or settings.volumes or not _is_restoring(state) or (pod := _current_pod(state)) is None:
+        return None
+    if recorded is None and (found := pod.reports.found) is not None:
+        return (found.path, found.problem) if found.problem else None
+    path = requested_path(state, settings) if recorded is None else recorded.path
+    if pod.failed_container in {FIND, FETCH} and pod.error_reason in {ErrorReason.DAMAGED, ErrorReason.NOT_FOUND}:
+        return path, pod.error
+    return (path, "") if pod.succeeded and pod.reports.snapshot is not None else None
+
+
 def restore_blockers(state: ClusterState) -> Iterator[Blocker]:
     """Yield why the backup can't be found or restored."""
     settings, store, record = restore_settings(state), state.observed.store, state.record
-    if (
-        record.bootstrapped
-        or settings is None
-        or not (record.restoring or (record.restore is None and not record.voters))
-    ):
+    if settings is None or not _is_restoring(state):
         return
     action = "find the backup" if record.restore is None else "restore the backup"
     if isinstance(store, Unknown):
         yield Blocker(action, BlockReason.STORE_UNAVAILABLE, store.reason)
         return
-    name = state.identity.restore_pod if record.restore is None else record.voters[0]
-    pod = state.observed.restore_pods.get(name)
-    if pod is None or not is_current(state, pod):
+    pod = _current_pod(state)
+    if pod is None:
         return
     if pod.problem is not None:
         yield Blocker(action, _CAUSES.get(pod.problem.cause, BlockReason.RESTORE_FAILED), pod.problem.message)
@@ -164,6 +189,7 @@ def restore_blockers(state: ClusterState) -> Iterator[Blocker]:
 def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> str:
     """Return why the Pod has failed, and what the user can do."""
     recorded = state.record.restore
+    pod = replace(pod, error=_with_fields(settings, pod))
     if recorded is None:
         return f"{pod.error}{_remedy(state, settings, pod)}"
     if recorded.volume is not None:
@@ -177,6 +203,24 @@ def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) ->
             f"{settings.advice('path')} to an older one"
         )
     return f"{pod.error}{_copy(state)}"
+
+
+def _with_fields(settings: RestoreSettings, pod: RestorePod) -> str:
+    """Return the Pod's error with advice that fits the fields which are set, and which an EtcdRestore can't change."""
+    failure, secret = pod.reports.failure, settings.identity_secret_name
+    if failure is not None and failure.code == ErrorCode.WRONG_IDENTITY:
+        way = settings.advice("identitySecretName")
+        if secret is None:
+            return f"{failure.cause}: {way} to a Secret with the private key"
+        return (
+            f"{failure.cause}: put the right private key into {IDENTITY_KEY} of Secret {secret}, and the operator "
+            f"tries again; or {way} to another Secret"
+        )
+    if failure is not None and failure.code == ErrorCode.NO_HASH:
+        return f"{failure.cause}: to restore it anyway, {settings.advice('skipHashCheck')} to true"
+    if settings.in_place and "storageClassName" in pod.error:
+        return f"{pod.error}; to change that field, {settings.advice('storageClassName')}"
+    return pod.error.replace(IDENTITY_FILE, f"{IDENTITY_KEY} of Secret {secret}")
 
 
 def _remedy(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> str:

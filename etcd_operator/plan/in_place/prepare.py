@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, TypeGuard
 
 from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.plan.backup_verdicts import with_backup_verdict
 from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.restore import restore_blockers
 from etcd_operator.plan.in_place.volumes import select_volume
@@ -40,7 +41,8 @@ def prepare(old: ClusterState, new: ClusterState, request: RestoreRequest) -> Pl
         plans = (restore_first_member(new), _first_claim(new), _inspections_ended(old, new))
         decision = combined(new, [plan for plan in plans if plan is not None] or [_prepared(new)])
     blocked = () if decision.record != new.record else (*_claim_blockers(new), *restore_blockers(new))
-    return replace(decision, blocked=tuple(_with_remedy(old, request, each) for each in blocked))
+    decision = replace(decision, blocked=tuple(_with_remedy(old, request, each) for each in blocked))
+    return with_backup_verdict(new, decision)
 
 
 def keeping_claims(plan: Plan, new: ClusterState, request: RestoreRequest) -> Plan:

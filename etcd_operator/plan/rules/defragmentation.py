@@ -134,10 +134,11 @@ def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -
         "the members' hashes are compared first": awaits_comparison(state, membership),
     }
     if cause is not RoundCause.NO_SPACE:
-        restores = state.observed.restores
+        restores = () if isinstance(state.observed.restores, Unknown) else state.observed.restores
+        done = {each.restore_uid for each in record.replaced}
         found |= {
             "the cluster is being resized": record.joining or len(record.voters) != state.spec.replicas,
-            "a restore is being prepared": not isinstance(restores, Unknown) and restores,
+            "a restore is being prepared": any(each.meta.uid not in done for each in restores),
             "a backup may be running": saves,
         }
     return next((why for why, holds in found.items() if holds), None)

@@ -119,7 +119,8 @@ def add_to_service(state: ClusterState, *, clients_move: bool) -> Plan | None:
 def _missing(state: ClusterState) -> Iterator[Step]:
     observed, identity, spec = state.observed, state.identity, state.spec
     if identity.client_service not in observed.services:
-        yield Create(Kind.SERVICE, identity.client_service, client_service(identity), "what applications connect to")
+        service = client_service(identity, spec.service)
+        yield Create(Kind.SERVICE, identity.client_service, service, "what applications connect to")
     if identity.disruption_budget not in observed.budgets:
         budget = disruption_budget(identity, voters=_voters(state) or len(state.record.voters))
         yield Create(Kind.BUDGET, identity.disruption_budget, budget, "it keeps a quorum running during drains")

@@ -50,6 +50,12 @@ def test_a_user_gets_its_defaults_and_can_be_selected_by_its_cluster(server):
         ({"permissions": None}, "set either permissions"),
         ({"permissions": [], "root": False}, "set either permissions"),
         ({"root": True}, "set either permissions"),
+        ({"permissions": None, "readAllKeys": False}, "set either permissions"),
+        ({"permissions": None, "readAllKeys": True, "root": True}, "set either permissions"),
+        ({"passwordSecretName": "own", "method": None}, "set method: Password"),
+        ({"passwordSecretName": "bank/own"}, "without the namespace"),
+        ({"passwordSecretName": "own,type=Opaque"}, "without the namespace"),
+        ({"name": "cart", "passwordSecretName": "cart-etcd-user"}, "a Secret with another name"),
         ({"permissions": [on("")]}, "an empty prefix would allow all keys"),
         ({"permissions": [on("/app/*")]}, "use /app/ for /app/*"),
         ({"permissions": [on("/a/"), on("/a/", "ReadWrite")]}, "Duplicate value"),
@@ -60,6 +66,12 @@ def test_a_user_gets_its_defaults_and_can_be_selected_by_its_cluster(server):
 def test_a_wrong_user_is_rejected_with_what_to_write(server, changes, message):
     with pytest.raises(RefusedError, match=re.escape(message)):
         create(server, **changes)
+
+
+@pytest.mark.parametrize("permissions", [None, [on("/app/", "ReadWrite")]])
+def test_a_user_can_read_all_keys_with_a_password_of_its_own(server, permissions):
+    spec = UserSpec.parse(create(server, permissions=permissions, readAllKeys=True, passwordSecretName="own")["spec"])
+    assert (spec.read_all_keys, spec.password_secret_name) == (True, "own")
 
 
 def test_a_user_cannot_move_to_another_cluster(server):
@@ -77,6 +89,15 @@ def test_a_user_cannot_move_to_another_cluster(server):
         ({"service": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}}, "set type: LoadBalancer"),
         ({"service": {"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.1"]}}, "192.0.2.7/32"),
         ({"service": {"annotations": {"etcd-operator.dev/a": "b"}}}, "use another key"),
+        ({"service": {"type": "NodePort", "loadBalancerClass": "a"}}, "only a load balancer has a class"),
+        ({"service": {"type": "LoadBalancer", "loadBalancerClass": ""}}, "such as service.k8s.aws/nlb"),
+        ({"service": {"nodePort": 30379}}, "set type: NodePort or LoadBalancer"),
+        ({"service": {"type": "NodePort", "nodePort": 0}}, "usually 30000 to 32767"),
+        ({"service": {"labels": {"etcd-operator.dev/member": "a"}}}, "are the operator's"),
+        ({"service": {"labels": {"app.kubernetes.io/name": "a"}}}, "are the operator's"),
+        ({"service": {"labels": {"app.kubernetes.io/instance": "a"}}}, "may delete them"),
+        ({"service": {"labels": {"a,b": "c"}}}, "such as team or example.com/team"),
+        ({"service": {"labels": {"team": "the shop"}}}, "Other text fits into annotations"),
         ({"networkPolicy": {"clients": [{}]}}, '"podSelector: {}"'),
         ({"networkPolicy": {"metrics": [{"podSelector": {}, "ipBlock": {"cidr": "::/0"}}]}}, "or only ipBlock"),
     ],

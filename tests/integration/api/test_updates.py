@@ -205,7 +205,7 @@ def test_off_can_be_spelled_disabled_later_and_means_the_same(clusters):
 
 
 @pytest.mark.parametrize("small", [{"storage": {"size": "256Mi"}}, {"etcd": {"quota": "8000Mi"}}])
-def test_the_minimum_for_new_volumes_leaves_existing_clusters_editable(clusters, small):
+def test_clusters_with_small_volumes_are_editable(clusters, small):
     name = clusters.bootstrapped()
     assert clusters.patch(name, {"spec": small | {"replicas": 5}})["spec"]["replicas"] == 5
     assert clusters.patch(name, {"spec": {"paused": True}})["spec"]["paused"]

@@ -312,7 +312,7 @@ def test_kubectl_finds_clusters_by_their_short_name_and_category(clusters: Clust
     assert (kind["shortNames"], kind["categories"]) == (["etcd"], ["etcd-operator"])
 
 
-@pytest.mark.parametrize("bootstrap", [{"restore": {"storeName": "prod"}}, {"replaces": ["3d2a"]}], ids=str)
+@pytest.mark.parametrize("bootstrap", [None, {"restore": {"storeName": "prod"}}, {"replaces": ["3d2a"]}], ids=str)
 @pytest.mark.parametrize("quota", ["auto", "256Mi"])
-def test_a_cluster_with_small_volumes_can_be_created_again(clusters: Clusters, bootstrap: Any, quota: str) -> None:
+def test_a_cluster_with_small_volumes_can_be_created(clusters: Clusters, bootstrap: Any, quota: str) -> None:
     assert clusters.create(cluster({"storage": {"size": "512Mi"}, "etcd": {"quota": quota}, "bootstrap": bootstrap}))

@@ -11,6 +11,7 @@ from etcd_operator import pki
 from etcd_operator.etcd import auth, rpc_pb2
 from etcd_operator.etcd.errors import Refusal, RefusedError
 from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, parse_version
+from etcd_operator.resources.password import LONGEST
 from tests.integration.etcd_servers import VERSIONS, ensure_images, failed, healthy, refused, until
 from tests.simulation import reconfiguration
 from tests.simulation.auth_store import Store
@@ -60,6 +61,24 @@ async def test_a_user_reaches_only_its_prefixes_until_it_is_deleted(client, serv
     await refused(client.put(as_user(server, ""), b"/a/b", b"1", within=WITHIN))
     await change(client, root, auth.DeleteUser("cart"))
     assert (await refused(client.get(cart, b"/a/b", within=WITHIN))).reason is Refusal.PERMISSION_DENIED
+
+
+async def test_a_reader_of_all_keys_writes_only_its_prefixes(client, server):
+    root, cart = as_user(server, "root"), as_user(server, "cart")
+    await change(client, root, *CART, auth.SetPermission(ROLE, auth.READ_ALL, granted=True), *ENABLE)
+    assert auth.READ_ALL in await client.permissions_of(root, ROLE, within=WITHIN)
+    await client.put(cart, b"/a/b", b"1", within=WITHIN)
+    for key in (b"\0", b"plain", b"/r/b", b"\xff\xff"):
+        await client.get(cart, key, within=WITHIN)
+        assert (await refused(client.put(cart, key, b"1", within=WITHIN))).reason is Refusal.PERMISSION_DENIED
+    await change(client, root, auth.SetPermission(ROLE, auth.READ_ALL, granted=False))
+    assert (await refused(client.get(cart, b"plain", within=WITHIN))).reason is Refusal.PERMISSION_DENIED
+
+
+async def test_etcd_takes_the_longest_password_that_the_operator_accepts(client, server):
+    root = as_user(server, "root")
+    await change(client, root, auth.AddUser("shop", "é" * (LONGEST // 2)))
+    assert "shop" in (await client.users_and_roles(root, within=WITHIN))[0]
 
 
 async def test_the_simulated_store_agrees_with_etcd(client, server):

@@ -50,6 +50,9 @@ PROCESSES = (
     ({}, [("when deleted", "Delete"), ("wait", 3), ("when deleted", "Retain")], 2),
     ({"auth": False}, [("user", "add shop"), ("auth", True)], 4),
     ({"auth": True}, [("user", "add shop"), ("settle",), ("user", "rotate shop")], 3),
+    ({"auth": True}, [("password", "new"), ("settle",), ("password", "new")], 3),
+    ({}, [("service", "balancer"), ("wait", 2), ("service", "class")], 2),
+    ({}, [("service", "taken port"), ("delete service",), ("restore", "backup")], 25),
     ({"replicas": 1}, [("replicas", 3)], 14),
     ({"replicas": 1}, [("replicas", 3), ("learner runs",), ("damage", "learner")], 2),
     (

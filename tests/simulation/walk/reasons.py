@@ -11,7 +11,8 @@ from tests.simulation import outcomes, rotations, storage
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import require
 from tests.simulation.kubernetes import secret_data
-from tests.simulation.scenario import NAMESPACE
+from tests.simulation.scenario import NAME, NAMESPACE
+from tests.simulation.services import TAKEN_PORT
 from tests.simulation.walk import truth
 
 
@@ -125,7 +126,17 @@ def _lacks_healthy_voters(cluster, _):
     return known.healthy != known.voters
 
 
+def _has_impossible_service(cluster, blocker):
+    wanted = cluster.world.cluster["spec"].get("service", {})
+    if "nodePort" in blocker["message"]:
+        return wanted.get("nodePort") == TAKEN_PORT
+    present = cluster.world.server.get(Kind.SERVICE, NAMESPACE, NAME)["spec"]
+    is_balancer = wanted.get("type") == present["type"] == "LoadBalancer"
+    return is_balancer and wanted.get("loadBalancerClass") != present.get("loadBalancerClass")
+
+
 CHECKS = {
+    BlockReason.REJECTED_BY_KUBERNETES: _has_impossible_service,
     BlockReason.NO_QUORUM: _has_no_quorum,
     BlockReason.QUORUM: _lacks_healthy_voters,
     BlockReason.DATA_LOST: _has_lost_data,

@@ -1,5 +1,6 @@
 """What users ask for. An action returns False if it changes nothing."""
 
+import base64
 from dataclasses import replace
 
 import yaml
@@ -7,7 +8,7 @@ import yaml
 from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
 from etcd_operator.etcd.versions import NEWEST
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import ACCEPT_ROLLBACK, DEFRAGMENT, ROTATE
+from etcd_operator.resources.ownership import ACCEPT_ROLLBACK, DEFRAGMENT, PASSWORD_FOR, ROTATE
 from tests.simulation import events, own_certificates, restore_requests, rotations, users, volume_changes
 from tests.simulation.actual_state import actual_state
 from tests.simulation.auth_store import KEY
@@ -16,6 +17,7 @@ from tests.simulation.kubernetes import merged
 from tests.simulation.lineage import owed
 from tests.simulation.restore_pods import LATEST_PATH
 from tests.simulation.scenario import NAME, NAMESPACE
+from tests.simulation.services import TAKEN_PORT
 from tests.simulation.storage import STANDARD
 from tests.simulation.triggers import at_once
 from tests.simulation.walk import truth
@@ -24,6 +26,13 @@ from tests.spec import backup_settings, maintenance_settings
 
 MAINTENANCE = {"on": maintenance_settings(), "no repair": maintenance_settings(replaceCorrupt=False), "off": None}
 AUTH = {"enabled": True, "defaultClient": "Root"}
+SERVICES = {
+    "none": None,
+    "balancer": {"type": "LoadBalancer", "labels": {"team": "shop"}, "annotations": {"example.com/internal": "true"}},
+    "class": {"type": "LoadBalancer", "loadBalancerClass": "example.com/internal"},
+    "port": {"type": "NodePort", "nodePort": 30379},
+    "taken port": {"type": "NodePort", "nodePort": TAKEN_PORT},
+}
 
 
 def release(version):
@@ -141,6 +150,37 @@ def user(cluster, what):
         server.patch(kind, NAMESPACE, name, {"metadata": {"annotations": {ROTATE: str(cluster.next_number())}}})
     else:
         server.delete(kind, NAMESPACE, target)
+    return True
+
+
+@action("new", "new", "new", "unlabelled", "deleted", weight=2)
+def password(cluster, what):
+    """Write or delete the Secret with the password of the EtcdUser "audit", which is added if it is missing."""
+    server, name = cluster.world.server, "audit-password"
+    if server.find(Kind.USER, NAMESPACE, "audit") is None:
+        users._create(cluster.world, "audit", "Password", passwordSecretName=name, readAllKeys=True)  # noqa: SLF001
+    if server.find(Kind.SECRET, NAMESPACE, name) is not None:
+        server.delete(Kind.SECRET, NAMESPACE, name)
+    if what != "deleted":
+        about = {"name": name, "labels": {PASSWORD_FOR: "audit"} if what == "new" else {}}
+        value = base64.b64encode(f"{what} password {cluster.next_number()}\n".encode()).decode()
+        server.create(Kind.SECRET, NAMESPACE, {"metadata": about, "data": {"password": value}})
+    return True
+
+
+@action(*SERVICES, weight=2)
+def service(cluster, kind):
+    """Replace `spec.service`."""
+    fields = dict.fromkeys(key for each in SERVICES.values() for key in each or ())
+    return change(cluster, {"service": SERVICES[kind] and fields | SERVICES[kind]})
+
+
+@action()
+def delete_service(cluster):
+    """Delete the client Service."""
+    if cluster.world.server.find(Kind.SERVICE, NAMESPACE, NAME) is None:
+        return False
+    cluster.world.server.delete(Kind.SERVICE, NAMESPACE, NAME)
     return True
 
 

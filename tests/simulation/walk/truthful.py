@@ -20,7 +20,7 @@ from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import is_ready, require
 from tests.simulation.kube_client import Call
 from tests.simulation.kubernetes import merged, secret_data
-from tests.simulation.scenario import NAMESPACE
+from tests.simulation.scenario import NAME, NAMESPACE
 from tests.simulation.walk import truth
 
 _STOP_EVERYTHING = {
@@ -48,6 +48,7 @@ def is_green_only_if_true(world, status):
     known = actual_state(world)
     require(world, known.agreed, "S1: Available, but there is no quorum")
     require(world, not world.etcd.alarms, f"S1: Available, but etcd has the alarm {sorted(world.etcd.alarms)}")
+    require(world, world.server.find(Kind.SERVICE, NAMESPACE, NAME), "S1: Available, but there is no Service")
     reached = (world.server.get(Kind.POD, NAMESPACE, name) for name in truth.with_clients(world))
     require(world, any(map(is_ready, reached)), "S1: Available, but the Service has no ready member")
     if said["Degraded"] == "False":
@@ -88,4 +89,18 @@ def is_as_specified(world):
     )
     unready = [each for each in world.status.get("auth", {}).get("users", ()) if each["reason"] != "Ready"]
     require(world, not (wanted and unready), f"S4: Stable, but these users aren't ready: {unready}")
+    _has_its_service_and_passwords(world)
     outcomes.healthy(world.replicas, kept=outcomes.ANY)(world)
+
+
+def _has_its_service_and_passwords(world):
+    wanted, found = world.cluster["spec"].get("service", {}), world.server.get(Kind.SERVICE, NAMESPACE, NAME)
+    present = found["spec"] | found["spec"]["ports"][0]
+    is_right = all(present.get(key) == wanted[key] for key in wanted.keys() - {"labels", "annotations"})
+    is_right &= found["metadata"]["labels"].get("team") == wanted.get("labels", {}).get("team")
+    require(world, is_right, f"S4: Stable, but the Service is {found}")
+    if any(each["name"] == "audit" for each in world.status.get("auth", {}).get("users", ())):
+        chosen = secret_data(world.server, NAMESPACE, "audit-password")["password"].decode().strip()
+        username = auth_invariants.secrets_of_users(world)["audit"]["username"]
+        is_right = auth_invariants.store_of(world).passwords[username] == chosen
+        require(world, is_right, "S4: Stable, but etcd doesn't have the chosen password")

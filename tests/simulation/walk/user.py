@@ -24,7 +24,8 @@ def follow_status(cluster, tried):
     if rotations.rotation(cluster.world).get("needsConfirmation"):
         return cluster.do("confirm")
     return (
-        _settings(cluster)
+        _access(cluster)
+        or _settings(cluster)
         or _open_restore(cluster)
         or _recovery(cluster, tried)
         or _annotation(cluster)
@@ -35,6 +36,16 @@ def follow_status(cluster, tried):
 
 def _says(cluster, words):
     return any(words in blocker["message"] for blocker in cluster.blockers)
+
+
+def _access(cluster):
+    if _says(cluster, "set service.nodePort to another port"):
+        return cluster.do("service", "port")
+    if _says(cluster, "kubectl delete service") and cluster.world.status["plan"]["action"] == "Blocked":
+        return cluster.do("delete service")
+    users = cluster.world.status.get("auth", {}).get("users", ())
+    is_unusable = not cluster.blockers and any(each["reason"] == "PasswordUnusable" for each in users)
+    return is_unusable and cluster.do("password", "new")
 
 
 def _settings(cluster):

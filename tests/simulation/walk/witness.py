@@ -59,7 +59,7 @@ class Witness:
                 self._keeps_good_data(world, call)
             case Verb.PATCH, Kind.POD if call.body["metadata"].get("labels", {}).get(SERVING) and not world.stale_kinds:
                 require(world, call.name not in self.minority(world), f"D2: sends clients to the minority: {call}")
-            case Verb.PATCH, Kind.RESTORE if call.body["status"].get("phase") == "Complete":
+            case Verb.PATCH, Kind.RESTORE if call.body["status"].get("clusterID"):
                 said = world.server.get(call.kind, call.namespace, call.name).get("status", {}) | call.body["status"]
                 if said.get("lost") == "nothing" and world.lineage.completed[-1:] == (call.precondition.uid,):
                     self._has_lost_nothing(world, hex_id(world.lineage.asked[call.precondition.uid].cluster_id))

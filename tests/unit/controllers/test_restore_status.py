@@ -6,12 +6,16 @@ from datetime import timedelta
 import pytest
 
 from etcd_operator.controllers.restore.status import RestoreObservation, build_restore_status
+from etcd_operator.kube.errors import Refused
+from etcd_operator.observation import Unknown
+from etcd_operator.observe.endpoints import ready_endpoints
 from etcd_operator.record import (
     Replaced,
     RestorePhase,
     SourceVolume,
     read_record,
 )
+from etcd_operator.resources.kinds import Kind
 from tests.builders import (
     NOW,
     Stage,
@@ -20,6 +24,8 @@ from tests.builders import (
     with_record,
     with_spec,
 )
+from tests.unit.fakes import FakeKube
+from tests.unit.plan.decide import decide
 from tests.unit.plan.in_place import (
     CHOSEN,
     FIRST,
@@ -39,12 +45,12 @@ from tests.unit.plan.in_place import (
 from tests.unit.status.write import condition, status_of
 
 
-def report(observed, request=None, status=None, others=()):
+def report(observed, request=None, status=None, others=(), endpoints=frozenset({A})):
     request = request or observed.restores[0]
     saved = status_of(observed)
     cluster = replace(observed.cluster, status=saved, record=read_record(saved))
     return build_restore_status(
-        RestoreObservation(request.meta, 1, request.spec, status or {}, NOW, cluster, frozenset(others))
+        RestoreObservation(request.meta, 1, request.spec, status or {}, NOW, cluster, frozenset(others), endpoints)
     )
 
 
@@ -110,3 +116,55 @@ def test_a_quorum_rejects_a_restore_from_volumes_once_the_status_cannot_be_old()
     assert report(observed, status=pending)["phase"] == "Pending"
     pending["conditions"][0]["lastTransitionTime"] = (NOW - timedelta(seconds=10)).isoformat()
     assert report(observed, status=pending)["phase"] == "Rejected"
+
+
+COMMITTED = asked(
+    with_record(
+        SERVING,
+        restore=replace(CHOSEN, phase=RestorePhase.COMPLETE),
+        replaced=(Replaced(7, "uid-of-undo", "3.6.18", 0),),
+    ),
+    clusterID="7",
+)
+
+
+@pytest.mark.parametrize(
+    ("observed", "endpoints", "blocked", "words"),
+    [
+        (COMMITTED, frozenset(), "NotBlocked", "has no ready endpoint"),
+        (COMMITTED, frozenset({"orders-former"}), "NotBlocked", "has no ready endpoint"),
+        (COMMITTED, Unknown("forbidden"), "RejectedByKubernetes", "can't read the Service's endpoints: forbidden"),
+        (not_responding(COMMITTED), frozenset({A}), "NoQuorum", "can't connect yet"),
+    ],
+)
+def test_a_restore_is_complete_only_once_a_client_can_connect(observed, endpoints, blocked, words):
+    status = report(observed, endpoints=endpoints)
+    assert (status["phase"], condition(status, "Complete")[0], status["clusterID"]) == ("Starting", "False", ID)
+    assert (condition(status, "Blocked")[1], words in status["message"]) == (blocked, True)
+    assert "completedAt" not in status
+    assert report(COMMITTED, status=status)["phase"] == "Complete"
+
+
+@pytest.mark.parametrize("restores", [COMMITTED.restores, ()])
+def test_the_operator_has_no_more_to_do_whether_the_waiting_restore_is_deleted_or_not(restores):
+    plan = decide(replace(COMMITTED, restores=restores))
+    assert (plan.record, plan.steps) == (COMMITTED.cluster.record, ())
+
+
+def test_a_waiting_restore_ends_with_its_cluster_so_that_it_does_not_run_again():
+    waiting, request = report(COMMITTED, endpoints=frozenset()), COMMITTED.restores[0]
+    gone = build_restore_status(RestoreObservation(request.meta, 1, request.spec, waiting, NOW))
+    for status in (gone, report(an_observation(Stage.EMPTY), request, waiting)):
+        assert (status["phase"], f"was restored as cluster {ID}" in status["message"]) == ("Rejected", True)
+
+
+async def test_only_ready_endpoints_of_the_service_count():
+    kube = FakeKube()
+    ready, unready = ({"conditions": {"ready": each}, "targetRef": {"name": str(each)}} for each in (True, False))
+    other = {"targetRef": {"name": "other"}}
+    for name, service, endpoints in (("a", "orders", [ready, unready]), ("b", "orders", None), ("c", A, [other])):
+        about = {"name": name, "namespace": "shop", "labels": {"kubernetes.io/service-name": service}}
+        kube.put(Kind.ENDPOINT_SLICE, {"metadata": about, "endpoints": endpoints})
+    assert await ready_endpoints(kube, "shop", "orders") == {"True"}
+    kube.faults["list", None, None] = Refused("forbidden", code=403)
+    assert await ready_endpoints(kube, "shop", "orders") == Unknown("forbidden")

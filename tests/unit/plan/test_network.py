@@ -6,9 +6,10 @@ import pytest
 
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.observation import Policy, Unknown
-from etcd_operator.resources.ownership import SERVICE_ANNOTATIONS
+from etcd_operator.resources.ownership import SERVICE_ANNOTATIONS, SERVICE_CLASS, SERVICE_LABELS
 from tests.builders import Stage, a_meta, an_observation, having, with_spec
 from tests.unit.plan.decide import block_reasons, created_body, decide, steps_of
+from tests.unit.status.write import condition, status_of
 
 STABLE = replace(an_observation(Stage.STABLE), operator_namespace="operator")
 NAMES = ("orders.members", "orders.backups", "orders.restores")
@@ -62,8 +63,9 @@ def test_policies_that_cannot_be_read_are_reported():
 def test_the_type_changes_together_with_what_keeps_the_load_balancer_private():
     service = {"type": "LoadBalancer", "annotations": {"internal": "true"}, "loadBalancerSourceRanges": ["10.0.0.0/8"]}
     (step,) = decide(with_spec(exposed({"old": "1", SERVICE_ANNOTATIONS: "old", "own": "1"}), service=service)).steps
+    records = {SERVICE_ANNOTATIONS: "internal", SERVICE_LABELS: None, SERVICE_CLASS: None}
     assert step.patch == {
-        "metadata": {"annotations": {"old": None, "internal": "true", SERVICE_ANNOTATIONS: "internal"}},
+        "metadata": {"annotations": {"old": None, "internal": "true", **records}},
         "spec": {"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.0/8"]},
     }
 
@@ -72,3 +74,41 @@ def test_the_type_changes_together_with_what_keeps_the_load_balancer_private():
 def test_without_the_field_only_what_it_had_set_is_undone(annotations, undone):
     steps = decide(exposed(annotations, type="LoadBalancer")).steps
     assert [step.patch["spec"]["type"] for step in steps] == (["ClusterIP"] if undone else [])
+
+
+WITHOUT_SERVICE = replace(STABLE, services={name: each for name, each in STABLE.services.items() if name != "orders"})
+
+
+def test_the_service_is_created_as_what_it_will_be():
+    own = {"type": "LoadBalancer", "loadBalancerClass": "example.com/a", "loadBalancerSourceRanges": ["10.0.0.0/8"]}
+    service = own | {"annotations": {"internal": "true"}, "labels": {"team": "shop"}, "nodePort": 30379}
+    body = created_body(decide(with_spec(WITHOUT_SERVICE, service=service)), "Service", "orders")
+    assert own.items() <= body["spec"].items()
+    assert body["spec"]["ports"][0]["nodePort"] == 30379
+    assert (body["metadata"]["annotations"]["internal"], body["metadata"]["labels"]["team"]) == ("true", "shop")
+
+
+def test_a_cluster_without_its_service_is_not_available():
+    assert condition(status_of(WITHOUT_SERVICE), "Available") == ("False", "NoReadyMember")
+
+
+@pytest.mark.parametrize(
+    ("present", "ours", "wanted", "way"),
+    [
+        (None, False, "b", "remove the field"),
+        ("a", False, "b", "set it to a"),
+        ("a", True, None, "set it to a"),
+    ],
+)
+def test_another_class_is_reported_and_nothing_else_is_applied(present, ours, wanted, way):
+    seen = exposed({SERVICE_CLASS: present} if ours else {}, type="LoadBalancer", loadBalancerClass=present)
+    service = {"type": "LoadBalancer", "annotations": {"scheme": "internal"}, "loadBalancerClass": wanted}
+    plan = decide(with_spec(seen, service=service))
+    assert (plan.steps, block_reasons(plan)) == ((), [BlockReason.REJECTED_BY_KUBERNETES])
+    assert all(words in plan.blocked[0].message for words in (way, "kubectl delete service orders"))
+
+
+def test_a_service_of_an_earlier_release_keeps_the_class_of_a_webhook_and_its_node_port():
+    ports = [STABLE.services["orders"].spec["ports"][0] | {"nodePort": 31000}]
+    seen = exposed({SERVICE_ANNOTATIONS: ""}, type="LoadBalancer", loadBalancerClass="a", ports=ports)
+    assert decide(with_spec(seen, service={"type": "LoadBalancer"})).action is Action.STABLE

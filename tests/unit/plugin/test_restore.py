@@ -182,3 +182,16 @@ def test_the_command_that_continues_a_paused_restore_comes_with_its_loss(capsys,
 def test_the_question_names_the_context(capsys):
     restore.describe(a_health(), _from_backup(), {"spec": {}}, "production")
     assert "/orders in the context production\n" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("phase", ["Waiting", "Saving", "Testing", "Complete"])
+def test_a_backup_with_a_phase_has_started(phase):
+    assert "hasn't started" in backups.progress({}).message
+    assert "hasn't started" not in backups.progress({"status": {"phase": phase}}).message
+
+
+def test_a_restore_that_only_waits_for_its_service_is_not_done_and_prevents_no_other():
+    status = {"phase": "Starting", "progress": "waiting for the Service", "clusterID": "7"}
+    waiting = {"metadata": {"name": "first"}, "spec": {"clusterName": "orders"}, "status": status}
+    assert restore.progress(waiting).share < 1
+    restore.check_none_runs(FakeKube(etcdrestores=[waiting]), objects()["EtcdCluster"])

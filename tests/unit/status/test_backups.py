@@ -10,8 +10,9 @@ import pytest
 
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.observation import Unknown
+from etcd_operator.record import Replaced
 from etcd_operator.status.backups import backup_health
-from tests.builders import NOW, Stage, a_backup, an_observation, with_spec
+from tests.builders import NOW, Stage, a_backup, an_observation, with_record, with_spec
 from tests.spec import backup_settings
 from tests.unit.plan.in_place import in_phase
 from tests.unit.status.write import condition, status_of
@@ -91,3 +92,17 @@ def test_the_message_says_what_failed_or_what_the_next_backup_waits_for() -> Non
 @pytest.mark.parametrize(("phase", "healthy"), [("Preparing", True), ("Starting", False)])
 def test_backups_of_the_old_cluster_count_only_until_a_restore_starts_the_new_one(phase, healthy):
     assert backup_health(in_phase(observed(replace(GOOD, cluster_id="7")), phase)).healthy is healthy
+
+
+@pytest.mark.parametrize(
+    ("observation", "words"),
+    [
+        (observed(), "there is no backup in prod yet"),
+        (with_record(observed(GOOD), replaced=(Replaced(7, "uid", "3.6.18", 0),)), "are from before the restore"),
+        (observed(replace(GOOD, location="s3://earlier")), "only in the bucket or folder that was used before"),
+        (observed(replace(GOOD, saved_at=NOW + timedelta(days=1))), "a time in the future"),
+    ],
+)
+def test_backups_that_do_not_count_are_not_denied(observation: Observation, words: str) -> None:
+    health = backup_health(observation)
+    assert (health.reason, words in health.message) == ("NoBackup", True)
