@@ -210,7 +210,7 @@ def grow(cluster, kind):
 
 @action("leader", "leader", "follower", "learner", 0, 1, 2, weight=5)
 def damage(cluster, who):
-    """A value changes on the disk of one member, unless one is damaged already. Nobody notices."""
+    """A value changes on the disk of one member, unless one is damaged already or its repair hasn't ended."""
     world, etcd, record = cluster.world, cluster.world.etcd, cluster.world.record
     voters = truth.running(world)
     choice = {
@@ -220,6 +220,8 @@ def damage(cluster, who):
     }.get(who, voters[who % len(voters) :] if voters and isinstance(who, int) else [])
     others = [volume for name, volume in truth.volumes(world).items() if name in record.all_members]
     if not choice or len(others) < 2 or not record.accepts_clients or any(volume.is_damaged for volume in others):
+        return False
+    if record.maintenance.hashes.damaged:  # the repair follows from a comparison, which can't see later damage
         return False
     etcd.set_database(choice[0], replace(etcd.database(choice[0]), flaw=choice[0].member))
     leaving = (*filter(None, [record.removing]), *record.pending_cleanup)

@@ -52,7 +52,8 @@ def _cannot_change_version(cluster, _):
     world = cluster.world
     asked, known = parse_version(world.cluster["spec"]["version"]), actual_state(world)
     is_far = abs(asked.minor - parse_version(world.record.target_version).minor) > 1
-    return is_far or known.healthy != {*world.members} or bool(world.etcd.alarms)
+    is_changing = known.healthy != {*world.members} or len(world.members) != world.replicas
+    return is_far or is_changing or bool(world.etcd.alarms)
 
 
 def _needs_another_volume(cluster, blocker):
