@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
-from etcd_operator.plan.holds import hold
+from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import REQUEUE_STABLE, Blocker, Plan, Step
 from etcd_operator.plan.operations import disrupts, operations
 from etcd_operator.plan.step_names import described, key_of
@@ -53,14 +53,16 @@ def checked(state: ClusterState, plan: Plan) -> Plan:
     for step in plan.steps:
         needed = operations(state, step)
         if emergency := next(filter(None, (hold(moment, *needed) for moment in moments)), None):
-            held.append(Blocker(described(key_of(step)), BlockReason.ON_HOLD, emergency.value))
+            # The name of a new backup may contain the time, and the status must not change with it.
+            what = "take or delete backups" if Operation.BACK_UP in needed else described(key_of(step))
+            held.append(Blocker(what, BlockReason.ON_HOLD, emergency.value))
         else:
             allowed.append(step)
     if len(found := [step.why for step in allowed if disrupts(state, step)]) > 1:
         raise ConflictingPlansError(f"two disruptions: {'; '.join(found)}")
     if not held:
         return plan
-    plan = replace(plan, steps=tuple(allowed), blocked=(*plan.blocked, *held))
+    plan = replace(plan, steps=tuple(allowed), blocked=(*plan.blocked, *dict.fromkeys(held)))
     if allowed or plan.record != state.record:
         return plan
     return replace(plan, action=Action.BLOCKED, message=plan.blocked[0].message, requeue_after=REQUEUE_STABLE)

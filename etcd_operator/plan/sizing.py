@@ -9,8 +9,9 @@ from etcd_operator.api.sizing import Sizing
 from etcd_operator.observation import Unknown
 from etcd_operator.resources import admitted
 from etcd_operator.resources.ownership import SIZING
+from etcd_operator.resources.quantity import whole_number
 from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since
-from etcd_operator.resources.tuning import LOG_RESERVE, tuning
+from etcd_operator.resources.tuning import AUTO, LOG_RESERVE, tuning
 
 if TYPE_CHECKING:
     from etcd_operator.observation import Observation
@@ -45,7 +46,9 @@ def _has_served(record: MembershipRecord) -> bool:
 def _before_first_client(observed: Observation) -> Sizing:
     """Return the sizing of a cluster that is starting. A backup that would nearly fill it gets a larger quota."""
     spec, sizing = observed.cluster.spec, observed.cluster.spec.sizing
-    if _is_new(observed):
+    # On a smaller volume, the reserve would leave almost no quota. The warning VolumeTooSmall names the danger.
+    has_room = spec.etcd.quota != AUTO or whole_number(spec.storage.size) >= 2 * LOG_RESERVE
+    if _is_new(observed) and has_room:
         sizing = replace(sizing, log_reserve=LOG_RESERVE)
     if sizing.log_reserve and sizing.memory_limit is None and _is_placed(observed):
         sizing = replace(sizing, memory_limit=_imposed_limit(observed))

@@ -184,3 +184,9 @@ def test_the_claim_of_a_learner_that_is_given_up_in_doubt_is_kept():
     (learner,) = (process.member for process in cluster.world.etcd.processes.values() if process.learns)
     cluster.settle()
     assert learner in good_volumes(cluster)
+
+
+def test_the_status_comes_to_rest_while_the_backup_before_an_upgrade_is_on_hold():
+    cluster, _ = with_known_damage()
+    after(cluster, ("schedule", True), ("version", "3.7")).settle()
+    assert ("OnHold", "take or delete backups") in [(each["reason"], each["action"]) for each in cluster.blockers]

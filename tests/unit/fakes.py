@@ -7,14 +7,14 @@ from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from etcd_operator.etcd.client import Member
+from etcd_operator.etcd.client import KeyspaceHash, Member
 from etcd_operator.etcd.errors import Refusal, RefusedError, UnreachableError, WrongClusterError
 from etcd_operator.kube.errors import AlreadyExists, Conflict, KubeError, NotFound
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Collection
 
-    from etcd_operator.etcd.client import Endpoint, KeyspaceHash, MemberList, Read, Status
+    from etcd_operator.etcd.client import Endpoint, MemberList, Read, Status
     from etcd_operator.etcd.errors import EtcdError
     from etcd_operator.kube.port import Json, Precondition
     from etcd_operator.resources.kinds import Kind
@@ -270,8 +270,9 @@ class FakeEtcd:
             raise self.refusal
 
     async def hash_kv(self, at: Endpoint, revision: int, *, within: float) -> KeyspaceHash:
-        """Fail: a reconcile must not access the user's keys."""
-        _fail("hash_kv", at, revision, within)
+        """See `EtcdClient.hash_kv`. All members have the same data."""
+        assert within > 0
+        return KeyspaceHash(7, -1, revision or self.statuses[at.member].revision)
 
     async def get(self, at: Endpoint, key: bytes, *, serializable: bool = False, within: float) -> Read:
         """Fail: a reconcile must not access the user's keys."""

@@ -46,6 +46,10 @@ def test_a_new_cluster_reserves_room_for_the_log_and_saves_that():
     assert parse.cluster(cluster_json(status=status)).spec.sizing.log_reserve == LOG_RESERVE
 
 
+def test_a_volume_without_room_for_the_reserve_gets_the_quota_of_the_first_release():
+    assert quota(with_spec(NEW, storage={"size": "512Mi"})) == 256
+
+
 @pytest.mark.parametrize(
     "existing",
     [

@@ -525,6 +525,8 @@ async def scale_down(stand: Harness) -> None:
     stand.kube.put(Kind.CLUSTER, {**body, "spec": {**body["spec"], "replicas": 1}})
     await stand.reconcile(1)
     removed = stand.status["membership"]["removing"]["member"]
+    await stand.reconcile(2)
+    assert removed in stand.status["maintenance"]["hashCheck"]["compared"]
     await stand.reconcile(1)
     assert SERVING not in stand.kube.objects[Kind.POD, "shop", removed]["metadata"]["labels"]
     stand.timer.advance(1)
