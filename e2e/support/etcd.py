@@ -15,7 +15,7 @@ from etcd_operator.etcd.errors import Refusal, RefusedError, UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.resources.names import CLIENT_PORT
 from etcd_operator.resources.ownership import CLUSTER, MEMBER
-from etcd_operator.resources.secret import SERVER_NAME
+from etcd_operator.resources.secret import CA_BUNDLE, SERVER_NAME
 
 T = TypeVar("T")
 
@@ -152,7 +152,8 @@ def endpoints(kube: Kube, namespace: str, name: str) -> dict[str, Endpoint]:
     secret = kube.get(Kind.SECRET, namespace, f"{name}-client")
     data = {key: base64.b64decode(value) for key, value in secret["data"].items()}
     # A user's server certificate names only the client Service.
-    is_shared = SERVER_NAME in (kube.find(Kind.SECRET, namespace, f"{name}-operator") or {}).get("data", {})
+    own = kube.find(Kind.SECRET, namespace, f"{name}-operator") if CA_BUNDLE in data else None
+    is_shared = own is not None and SERVER_NAME in own["data"]
     found = {}
     for pod in kube.list(Kind.POD, namespace, labels=f"{CLUSTER}={name},{MEMBER}"):
         member, address = pod["metadata"]["labels"][MEMBER], pod["status"].get("podIP")

@@ -358,12 +358,13 @@ def _lets_clients_in(world: World, call: Call, *, late: bool) -> None:
         require(world, marked, f"I17: clients reach a member whose claim isn't marked: {call}")
     if "restore" not in world.status or world.history.served & set(world.members) or late:
         return
-    # `replicas` may have changed since the restore was committed.
+    # Since the restore was committed, a user may have changed `replicas` or removed a member.
     committed = (
         each for each in world.statuses if "clusterID" in each and each["clusterID"] == world.status.get("clusterID")
     )
     named = next(committed, world.status)["membership"]
-    enough = actual_state(world).size >= min(2, world.replicas, len(named["voters"]) + len(named.get("joining", ())))
+    had_data = {*actual_state(world).voters, *({*named["voters"]} & world.history.removed_by_user)}
+    enough = len(had_data) >= min(2, world.replicas, len(named["voters"]) + len(named.get("joining", ())))
     require(world, enough, f"I15: clients reach a restored cluster before two members have its data: {call}")
 
 

@@ -58,7 +58,7 @@ def _check_deletion(world, call):
         found = (read_record(status).maintenance.hashes.damaged for status in world.statuses)
         is_known = any(call.name in damaged for damaged in found) and _flaw(world, call.name)
         require(world, not is_known, f"M1: deletes the claim of a damaged member: {call}")
-    turn = record.maintenance.turn
+    turn = None if record.is_fenced or not world.replicas else record.maintenance.turn  # all members stop then
     if call.kind is Kind.POD and turn is not None and call.name == turn.member and call.name in known.healthy:
         calm = known.healthy >= set(record.voters) and not (known.learners or record.removing)
         require(world, calm or bool(world.stale_kinds), f"M5: {call}")

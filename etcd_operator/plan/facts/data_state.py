@@ -23,7 +23,8 @@ def may_have_data(state: ClusterState, member: str) -> bool:
         return False
     pod = state.observed.pods.get(member)
     has_run = CLUSTER_ID in claim.meta.labels or bootstrap_disabled(state, member) or bool(pod and pod.etcd_has_run)
-    return has_run or not state.record.accepts_clients
+    entry = state.etcd_member(member)
+    return has_run or bool(entry and entry.started) or not state.record.accepts_clients
 
 
 def verdicts(state: ClusterState) -> dict[str, Verdict]:

@@ -222,7 +222,9 @@ def _with_joining(state: ClusterState, membership: Membership, record: Membershi
     viable = [name for name in record.joining if not _should_give_up(state, membership, record, name)]
     wanted = sorted(viable, key=by_progress)[:missing]
     kept = tuple(name for name in record.joining if name in wanted)
-    given_up = tuple(PendingCleanup(name, retain_volume=False) for name in record.joining if name not in wanted)
+    dropped = [name for name in record.joining if name not in wanted]
+    is_held = bool(dropped) and hold(state, Operation.DELETE_CLAIM) is not None
+    given_up = tuple(PendingCleanup(name, retain_volume=is_held and may_have_data(state, name)) for name in dropped)
     fresh = state.fresh_names(missing - len(kept))
     return replace(record, joining=(*kept, *fresh), pending_cleanup=(*record.pending_cleanup, *given_up))
 

@@ -106,7 +106,7 @@ def _lists_a_former_member(cluster, _):
 def _rejects_backup(cluster, blocker):
     world = cluster.world
     alarms = (world.etcd.alarms, *world.etcd.other_alarms.values())
-    if "CORRUPT" in blocker["message"]:
+    if "acceptCorrupt" in blocker["message"]:
         return any("CORRUPT" in each for each in alarms)
     return parse_version(world.cluster["spec"]["version"]).minor != 6  # the version of the simulated backups
 
