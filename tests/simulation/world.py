@@ -376,8 +376,11 @@ class World:
         self.calls = tuple(wire.sent)
 
     def _report_restores(self, kube: SimKube, recorder: Recorder) -> None:
-        """Write the status of each EtcdRestore that hasn't ended."""
-        for body in filter(is_wanted, self.server.list(Kind.RESTORE)):
+        """Write the status of each EtcdRestore that hasn't ended.
+
+        These reconcilers last one tick, so they couldn't back off while a policy rejects all that they write.
+        """
+        for body in () if self.server.has_policy else filter(is_wanted, self.server.list(Kind.RESTORE)):
             reconciler = RestoreReconciler(
                 kube=kube,
                 recorder=recorder,
