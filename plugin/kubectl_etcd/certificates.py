@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from cryptography import x509
 
 from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA, RotationStage
+from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.times import timestamp
 from etcd_operator.resources.ownership import CLUSTER_UID, KEPT_CA, USER
 from kubectl_etcd import clusters, operator_state
@@ -169,7 +170,9 @@ def progress(cluster: Json, request: str | None) -> Progress:
     """Return how far the rotation for this value of the annotation is; for None, the one that was confirmed."""
     saved, plan = _saved(cluster), cluster.get("status", {}).get("plan", {}).get("message", "")
     if request is not None and all(saved.get(field, {}).get("request") != request for field in _IN_STATUS):
-        return Progress(0, "waiting", f"not begun: {plan}")
+        blocked = cluster.get("status", {}).get("plan", {}).get("blocked", ())
+        held = (each["message"] for each in blocked if each["reason"] == BlockReason.ON_HOLD)
+        return Progress(0, "waiting", f"not begun: {next(held, plan)}")
     if (rotation := saved.get("rotation")) is None:
         return Progress(1, "done", "the rotation is complete")
     if request is not None and rotation.get("needsConfirmation"):

@@ -33,7 +33,8 @@ class Lineage:
     a cluster, all by UID. `attempts` are members that a restore has named, unless they were members when it completed.
     `misled` is whether a user has listed a node as stopped that wasn't. `rewound` is whether Kubernetes was put back to
     an earlier moment, and `newest_write` is the last one before that. The volumes of the members in `put_back`
-    were replaced by earlier copies, which lack the writes in `undone`.
+    were replaced by earlier copies, which lack the writes in `undone`. The EtcdRestores in `asked_with_quorum` were
+    applied while the cluster had a leader.
     """
 
     cluster_id: str = ""
@@ -49,6 +50,7 @@ class Lineage:
     newest_write: tuple[bytes, bytes] | None = None
     put_back: frozenset[str] = frozenset()
     undone: Writes = frozenset()
+    asked_with_quorum: frozenset[str] = frozenset()
 
 
 def writes_in(data: DataDirectory) -> Writes:
@@ -76,6 +78,8 @@ def followed(world: World) -> Lineage:
     present = {body["metadata"]["uid"]: RestoreSpec.parse(body["spec"]) for body in world.server.list(Kind.RESTORE)}
     stopped = {node for spec in present.values() for node in spec.stopped_nodes}
     misled = lineage.misled or any(world.nodes.power[node] is Power.CUT for node in stopped)
+    if (applied := present.keys() - lineage.asked.keys()) and world.etcd.leaders:
+        lineage = replace(lineage, asked_with_quorum=lineage.asked_with_quorum | applied)
     lineage = replace(lineage, asked={**lineage.asked, **present}, misled=misled)
     if "inPlace" in status and (run := world.record.in_place) is not None:
         new = world.record if run.phase is InPlacePhase.STARTING else run.other

@@ -174,7 +174,10 @@ def _ends_truthfully(world: World, call: Call) -> None:
     elif phase == InPlacePhase.REJECTED:
         spec = lineage.asked[uid]
         other = hex_id(spec.cluster_id) != lineage.cluster_id or lineage.running not in {"", uid}
-        needless = spec.uses_own_volumes and actual_state(world).agreed
+        # It was needless when it was applied, and the quorum was lost too recently for any kubelet to report it.
+        looks_open = any(map(is_ready, world.server.list(Kind.POD, labels=f"{SERVING}=true")))
+        needless = actual_state(world).agreed or (uid in lineage.asked_with_quorum and looks_open)
+        needless = needless and spec.uses_own_volumes
         needless = needless and not ("CORRUPT" in world.etcd.alarms and spec.source.volumes.claim_name)
         right = uid not in lineage.completed and (other or needless)
         require(world, right, f"R6: {call.name} is Rejected: {call.body['status'].get('message')}")

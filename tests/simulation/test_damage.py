@@ -190,3 +190,10 @@ def test_the_status_comes_to_rest_while_the_backup_before_an_upgrade_is_on_hold(
     cluster, _ = with_known_damage()
     after(cluster, ("schedule", True), ("version", "3.7")).settle()
     assert ("OnHold", "take or delete backups") in [(each["reason"], each["action"]) for each in cluster.blockers]
+
+
+def test_a_restore_is_not_rejected_because_of_a_status_that_could_not_be_saved():
+    cluster = after(new_cluster(), ("restore", "volumes"), ("wait", 1), "status rejected", ("lose", 0), ("lose", 1))
+    cluster.settle()
+    cluster.recover()
+    assert [body["status"]["phase"] for body in cluster.world.server.list(Kind.RESTORE)] == ["Complete"]

@@ -53,9 +53,11 @@ class RestoreReconciler(Reconciler[RestoreObservation]):
         restores = await self.kube.list(Kind.RESTORE, self.namespace, fields=f"spec.clusterName={spec.cluster_name}")
         others = {each["metadata"]["uid"] for each in restores if is_wanted(each)} - {meta.uid}
         observed = replace(observed, cluster=cluster, others=frozenset(others))
-        if replaced_by(meta.uid, cluster) is None or not is_wanted(body):
+        may_be_needless = spec.uses_own_volumes and cluster.record.in_place is None
+        if not is_wanted(body) or not (replaced_by(meta.uid, cluster) or may_be_needless):
             return observed
-        return replace(observed, endpoints=await ready_endpoints(self.kube, self.namespace, spec.cluster_name))
+        endpoints = await ready_endpoints(self.kube, self.namespace, spec.cluster_name)
+        return replace(observed, endpoints=endpoints, serves_no_client=endpoints == frozenset())
 
     def decide(self, observed: RestoreObservation, *, restricted: bool) -> Decision:  # noqa: ARG002 - it has no steps
         """See `Reconciler.decide`."""

@@ -32,7 +32,8 @@ STATUS_CURRENT_AFTER = timedelta(seconds=10)
 class RestoreObservation:
     """One EtcdRestore and its cluster, if any. `others` are the UIDs of the cluster's other wanted EtcdRestores.
 
-    `endpoints` are the ready Pods of the client Service. They are read only once the data is replaced.
+    `endpoints` are the ready Pods of the client Service. They are read once the data is replaced, and before the
+    restore is rejected as needless. `serves_no_client` is whether there were none.
     """
 
     meta: Meta
@@ -43,6 +44,7 @@ class RestoreObservation:
     cluster: Cluster | None = None
     others: frozenset[str] = frozenset()
     endpoints: frozenset[str] | Unknown = frozenset()
+    serves_no_client: bool = False
 
 
 def build_restore_status(observed: RestoreObservation) -> Json:
@@ -176,7 +178,8 @@ def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
         return _only(Phase.REJECTED, words)
     alarm = [Emergency.DATA_IN_DOUBT] if BlockReason.CORRUPT in cluster.reported.blocked else []
     if _has_quorum(cluster) and restores_same_data(spec, record, (*recorded_emergencies(record), *alarm)):
-        if not _has_waited(observed):
+        # The cluster's status may be outdated for any length of time, for example while a policy rejects it.
+        if not _has_waited(observed) or observed.serves_no_client:
             return _only(Phase.PENDING, f"the status of {name} says that a quorum serves: checking that")
         words = f"a quorum of {name} serves with all data of its volumes, and the operator replaces lost members"
         return _only(Phase.REJECTED, f"{words}: nothing needs to be restored")
