@@ -274,6 +274,9 @@ def _put_back(cluster, uids):
     for name, uid in uids.items():
         world.etcd.stored[uid] = world.copies[uid]
         cluster.witness.put_back[name] = owed(world) - writes_in(world.copies[uid])
+    left = [world.etcd.stored[volume.uid] for volume in truth.volumes(world, world.lineage.cluster_id).values()]
+    if any(data.log.revision >= truth.seen_revision(world) for data in left):
+        cluster.witness.without_trace = owed(world).difference(*map(writes_in, left))
     if len(uids) >= quorum(len(world.members)):  # a rollback even if the start checks let none of them run
         world.lineage = replace(world.lineage, put_back=frozenset(uids))
 

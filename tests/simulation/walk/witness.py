@@ -29,12 +29,14 @@ class Witness:
     `known_outdated` those that it has shown to be put back. `put_back` has the writes that each member lost that way.
     `unaccepted` has those that a quorum lacks, by cluster ID, until a user accepts that. The members in `leaving` were
     already on their way out when another one was damaged. `sources` are the restores that have chosen a volume.
+    The writes in `without_trace` were only on volumes that were put back, and the operator never saw their revisions.
     """
 
     known_damaged: set[str] = field(default_factory=set)
     known_outdated: set[str] = field(default_factory=set)
     put_back: dict[str, frozenset] = field(default_factory=dict)
     unaccepted: dict[str, frozenset] = field(default_factory=dict)
+    without_trace: frozenset = frozenset()
     leaving: set[str] = field(default_factory=set)
     sources: set[str] = field(default_factory=set)
 
@@ -134,4 +136,6 @@ class Witness:
         acknowledged = world.lineage.earlier[before] | self.unaccepted.get(before, frozenset())
         restored = truth.volumes(world, world.lineage.cluster_id).values()
         lost = acknowledged - frozenset().union(*(volume.writes for volume in restored))
+        if not self.known_outdated:
+            lost -= self.without_trace
         require(world, not (lost and restored), f"D4: nothing is said to be lost, but {len(lost)} writes are")
