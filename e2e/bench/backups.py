@@ -28,7 +28,7 @@ from e2e.bench.results import Goal, Result, Run, median_of, ratio
 from e2e.cluster import binaries
 from e2e.support.writer import Writer
 from etcd_backup.errors import StoreError
-from etcd_backup.location import Location
+from etcd_backup.store.location import Location
 from etcd_operator.etcd import rpc_pb2
 from etcd_operator.etcd.client import Endpoint
 from tests.integration.backup import etcd_process, faults, seaweedfs
@@ -56,10 +56,10 @@ _WRITERS = 32
 # Reads and checks a snapshot like `save`, but keeps nothing.
 _SINK = """
 import sys
-from etcd_backup.bbolt import RevisionScan
-from etcd_backup.etcd import Access, find_members, read_snapshot
+from etcd_backup.formats.bbolt import RevisionScan
+from etcd_backup.etcd.members import Access, find_members, read_snapshot
 from etcd_backup.pipeline import Pipeline
-from etcd_backup.snapshot import HashCheck
+from etcd_backup.formats.snapshot import HashCheck
 access = Access((sys.argv[1],)); member = find_members(access)[0]
 whole, scan = HashCheck(), RevisionScan(member.revision)
 for block, _ in read_snapshot(access, member, Pipeline(stall=30, deadline=float("inf"))):

@@ -32,7 +32,7 @@ from e2e.support.namespaces import Namespaces
 from e2e.support.store import BUCKET, KEYS, NAME, PORT, Store
 from e2e.support.waiting import eventually
 from e2e.support.watch import Watch
-from etcd_backup.location import Location
+from etcd_backup.store.location import Location
 from etcd_operator.etcd.client import Endpoint
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.resources.names import CLIENT_PORT

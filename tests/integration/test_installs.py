@@ -16,7 +16,7 @@ import pyrage
 import pytest
 
 from e2e.cluster import binaries
-from etcd_backup.location import Location
+from etcd_backup.store.location import Location
 from tests.integration.backup import command, etcd_process, seaweedfs
 
 ROOT = Path(__file__).parents[2]

@@ -4,13 +4,13 @@ from tests.mutants.mutation import mutations
 
 ALL = (
     *mutations(
-        "../backup/etcd_backup/audit.py",
+        "../backup/etcd_backup/commands/audit.py",
         ("a lost backup doesn't count as tested", " and each.path not in lost]", "]"),
         ("nothing is pruned without an answer for the new backup", "(backup.path == path or may", "(may"),
         ("nothing is pruned without an answer for the last tested backup", " or may_be_last_tested)", ")"),
     ),
     *mutations(
-        "../backup/etcd_backup/catalog.py",
+        "../backup/etcd_backup/catalog/listing.py",
         (
             "a newer backup isn't skipped because the store fails",
             "backup.may_be_newer_than(newest) and not isinstance(error, ArchivedError)",
@@ -24,16 +24,16 @@ ALL = (
         ),
     ),
     *mutations(
-        "../backup/etcd_backup/compare.py",
+        "../backup/etcd_backup/etcd/compare.py",
         ("a member with other hashes gives no backup", " and len(found.agreeing) >= len(found.differing)", ""),
         ("a source has the hashes of the majority", "2 * (len(agreeing) + 1) > len(others) + 1", "agreeing"),
     ),
     *mutations(
-        "../backup/etcd_backup/lineage.py",
+        "../backup/etcd_backup/catalog/lineage.py",
         ("a restore hides no cluster that was used", " - others - used", " - others"),
     ),
     *mutations(
-        "../backup/etcd_backup/prune.py",
+        "../backup/etcd_backup/commands/prune.py",
         ("a backup whose test can't be read isn't pruned", " if backup not in unreadable]", "]"),
         ("an unreadable backup may protect others", "unneeded = [] if doubtful else ", "unneeded = "),
         (
@@ -44,11 +44,11 @@ ALL = (
         ("an unreadable backup may be the last verified one", "tested and not superseded and not force", "False"),
     ),
     *mutations(
-        "../backup/etcd_backup/snapshot_file.py",
+        "../backup/etcd_backup/commands/snapshot_file.py",
         ("consent doesn't accept a file that is cut off", "if size < head.size:", "if False:"),
     ),
     *mutations(
-        "../backup/etcd_backup/store.py",
+        "../backup/etcd_backup/store/s3.py",
         ("a denied object that is listed isn't missing", "all(item.key != key for item in", "all(True for item in"),
         (
             "a denied object isn't missing without a listing",

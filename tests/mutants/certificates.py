@@ -4,7 +4,7 @@ from tests.mutants.mutation import mutations
 
 ALL = (
     *mutations(
-        "../backup/etcd_backup/command.py",
+        "../backup/etcd_backup/cli/command.py",
         (
             "no option takes a private key",
             '            _refuse_private_keys({**values, "result_file": result_file})\n',

@@ -10,7 +10,7 @@ from pathlib import Path
 import pyrage
 import pytest
 
-from etcd_backup.location import Location
+from etcd_backup.store.location import Location
 from tests.integration.backup import etcd_process, seaweedfs
 from tests.integration.backup.command import programs
 from tests.releases.interface import importing, leaves

@@ -5,8 +5,8 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from etcd_backup.location import Location
-from etcd_backup.store import Store
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from tests.integration.apiserver import ApiServer
 from tests.releases import backups, interface, manifests, plugin
 from tests.releases.release import Release

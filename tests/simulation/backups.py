@@ -12,8 +12,8 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
-from etcd_backup.audit import Audit
-from etcd_backup.short_audit import short_audit
+from etcd_backup.cli.short_audit import short_audit
+from etcd_backup.commands.audit import Audit
 from etcd_operator.act.execute import change_object
 from etcd_operator.api.times import timestamp
 from etcd_operator.controllers.backup.reconciler import BackupReconciler

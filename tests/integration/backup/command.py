@@ -17,7 +17,7 @@ from tests.integration.backup import seaweedfs
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_backup.location import Location
+    from etcd_backup.store.location import Location
 
 PROGRAM = Path(sysconfig.get_path("scripts"), "etcd-backup")
 

@@ -13,10 +13,10 @@ import boto3.session
 import pytest
 
 from e2e.cluster.versions import MINOR_VERSIONS
-from etcd_backup import store as stores
-from etcd_backup import transfer
-from etcd_backup.location import Location
-from etcd_backup.store import Store
+from etcd_backup.store import s3 as stores
+from etcd_backup.store import transfer
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from tests.integration.backup import etcd_process, faults, seaweedfs, survivors
 from tests.versions import each_etcd
 

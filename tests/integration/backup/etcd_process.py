@@ -14,7 +14,7 @@ import grpc
 
 from e2e.cluster import binaries
 from etcd_backup.errors import EtcdError
-from etcd_backup.etcd import Access, find_members
+from etcd_backup.etcd.members import Access, find_members
 from etcd_operator import pki
 from etcd_operator.etcd import rpc_pb2
 from tests.integration.ports import free_ports

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Any
 from unittest.mock import patch
 
 from etcd_backup.errors import StoreError
-from etcd_backup.location import Location
-from etcd_backup.store import Store
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from etcd_operator import pki
 from tests.integration.ports import free_ports
 

@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 import grpc
 
 from e2e.cluster import binaries
-from etcd_backup.volume import opened
+from etcd_backup.formats.volume import opened
 from etcd_operator.agent_api import restored
 from etcd_operator.etcd import rpc_pb2
 from tests.integration.backup.command import PROGRAM, Ended

@@ -13,8 +13,8 @@ import botocore.auth
 import pytest
 
 from etcd_backup.errors import StoreError
-from etcd_backup.location import Location
-from etcd_backup.store import Store
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from tests.integration.backup.command import run
 from tests.integration.backup.faults import Fault
 

@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 
-from etcd_backup import save as saving
+from etcd_backup.commands import save as saving
+from etcd_backup.commands.save import Request, save
 from etcd_backup.errors import EtcdError, RefusedError
-from etcd_backup.etcd import Access, find_members, read_snapshot
+from etcd_backup.etcd.members import Access, find_members, read_snapshot
 from etcd_backup.pipeline import Pipeline
-from etcd_backup.save import Request, save
 from etcd_operator.etcd import rpc_pb2
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from etcd_backup.store import Store
+    from etcd_backup.store.s3 import Store
     from tests.integration.backup.etcd_process import Cluster
 
 REQUEST = Request(cluster="orders", name="b")

@@ -13,7 +13,7 @@ from e2e.cluster import binaries, engine, images
 from tests.integration.backup.command import run
 
 if TYPE_CHECKING:
-    from etcd_backup.location import Location
+    from etcd_backup.store.location import Location
     from tests.integration.backup.etcd_process import Cluster
 
 GUIDE = Path(__file__).parents[3] / "docs" / "guides" / "backups.md"

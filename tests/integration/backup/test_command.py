@@ -18,12 +18,12 @@ import pytest
 from click.testing import CliRunner
 
 from e2e.cluster import binaries, versions
-from etcd_backup.catalog import read_catalog
+from etcd_backup.catalog.listing import read_catalog
 from etcd_backup.cli import app
+from etcd_backup.commands.save import Request, save
 from etcd_backup.errors import DamagedError, RefusedError, StoreError
-from etcd_backup.location import Location
-from etcd_backup.save import Request, save
-from etcd_backup.store import Store
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from etcd_operator.agent_api import restored
 from tests.integration.backup import etcd_process
 from tests.integration.backup.command import PROGRAM, environment, programs, run

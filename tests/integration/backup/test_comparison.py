@@ -7,8 +7,8 @@ import pytest
 
 from e2e.cluster.versions import MINOR_VERSIONS
 from e2e.support.waiting import eventually
-from etcd_backup.compare import compare
-from etcd_backup.etcd import find_members
+from etcd_backup.etcd.compare import compare
+from etcd_backup.etcd.members import find_members
 from tests.integration.backup import etcd_process
 from tests.integration.backup.command import run
 from tests.versions import each_etcd

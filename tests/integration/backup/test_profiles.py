@@ -7,8 +7,8 @@ from datetime import timedelta
 
 import pytest
 
-from etcd_backup.location import Location
-from etcd_backup.store import Store
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from tests.integration.backup.clock import await_next_second
 from tests.integration.backup.command import programs, run
 from tests.integration.backup.faults import between

@@ -10,20 +10,20 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_backup import prune as pruning
-from etcd_backup.catalog import find, read_catalog
+from etcd_backup.catalog.listing import find, read_catalog
+from etcd_backup.catalog.retention import Policy
+from etcd_backup.commands import prune as pruning
+from etcd_backup.commands.prune import delete, prune
 from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, StoreError
-from etcd_backup.etcd import find_members
-from etcd_backup.manifest import RestoreTest, encode
-from etcd_backup.prune import delete, prune
-from etcd_backup.retention import Policy
-from etcd_backup.store import Store
+from etcd_backup.etcd.members import find_members
+from etcd_backup.formats.manifest import RestoreTest, encode
+from etcd_backup.store.s3 import Store
 from tests.integration.backup.command import run
 from tests.integration.backup.faults import Fault, Proxy
 from tests.unit.backup.backups import manifest
 
 if TYPE_CHECKING:
-    from etcd_backup.location import Location
+    from etcd_backup.store.location import Location
 
 DAYS = [f"202612{day:02}-000000" for day in range(1, 6)]
 

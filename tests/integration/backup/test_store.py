@@ -10,12 +10,12 @@ from unittest.mock import Mock
 import pytest
 from botocore.exceptions import ClientError
 
-from etcd_backup.body import Body
+from etcd_backup.commands.verify import record
 from etcd_backup.errors import StoreError
-from etcd_backup.location import Location
-from etcd_backup.manifest import RestoreTest
-from etcd_backup.store import Store
-from etcd_backup.verify import record
+from etcd_backup.formats.manifest import RestoreTest
+from etcd_backup.store.body import Body
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from tests.integration.backup import seaweedfs
 from tests.unit.backup.backups import manifest
 

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_backup import save as saving
-from etcd_backup.catalog import find, read_catalog
+from etcd_backup.catalog.listing import find, read_catalog
+from etcd_backup.commands import save as saving
+from etcd_backup.commands.fetch import fetch
+from etcd_backup.commands.save import Request, save
 from etcd_backup.errors import DamagedError, StoreError
-from etcd_backup.fetch import fetch
-from etcd_backup.location import Location
-from etcd_backup.save import Request, save
-from etcd_backup.store import Store
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from tests.integration.backup.faults import Fault
 
 if TYPE_CHECKING:

@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING
 import pytest
 
 from e2e.cluster import binaries
-from etcd_backup.catalog import State, find
+from etcd_backup.catalog.listing import State, find
+from etcd_backup.commands.fetch import fetch
+from etcd_backup.commands.save import Request, save
+from etcd_backup.commands.verify import record, verify
 from etcd_backup.errors import DamagedError
-from etcd_backup.fetch import fetch
-from etcd_backup.restored_etcd import Programs
-from etcd_backup.save import Request, save
-from etcd_backup.verify import record, verify
+from etcd_backup.etcd.restored_etcd import Programs
 from tests.integration.backup import etcd_process
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from etcd_backup.store import Store
+    from etcd_backup.store.s3 import Store
     from tests.integration.backup.etcd_process import Cluster
 
 

@@ -8,9 +8,9 @@ import pyrage
 import pytest
 
 from e2e.cluster import binaries
-from etcd_backup.catalog import find
+from etcd_backup.catalog.listing import find
 from etcd_backup.codecs import zstd
-from etcd_backup.manifest import encode
+from etcd_backup.formats.manifest import encode
 from tests.integration.backup import etcd_process
 from tests.integration.backup.command import programs, run
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 import pyrage
 import pytest
 
-from etcd_backup.catalog import State, read_catalog
-from etcd_backup.save import Request, save
-from etcd_backup.store import Store
+from etcd_backup.catalog.listing import State, read_catalog
+from etcd_backup.commands.save import Request, save
+from etcd_backup.store.s3 import Store
 from tests.integration.backup import versitygw
 from tests.integration.backup.command import programs, run
 from tests.integration.backup.faults import Fault, between
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from etcd_backup.location import Location
+    from etcd_backup.store.location import Location
     from tests.integration.backup.etcd_process import Cluster
 
 pytestmark = pytest.mark.soak

@@ -12,7 +12,7 @@ import grpc
 import pytest
 
 from etcd_backup import wal_pb2
-from etcd_backup.volume import opened
+from etcd_backup.formats.volume import opened
 from etcd_backup.wal_records import Cursor, Kind, encode_record, read_records
 from etcd_operator.etcd import rpc_pb2
 from etcd_operator.startcheck.check import ExitCode, check, create_links

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import boto3.session
 import pytest
 
-from etcd_backup.location import Location
+from etcd_backup.store.location import Location
 from tests.integration.backup import seaweedfs, web_identity
 from tests.integration.backup.command import run
 

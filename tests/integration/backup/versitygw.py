@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from e2e.cluster import binaries
 from etcd_backup.errors import StoreError
-from etcd_backup.location import Location
-from etcd_backup.store import Store
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from tests.integration.backup import seaweedfs
 from tests.integration.ports import free_ports
 

@@ -5,8 +5,8 @@ import subprocess
 import pytest
 
 from e2e.cluster import binaries
-from etcd_backup.location import Location
-from etcd_backup.store import Store
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 from tests.integration.backup import etcd_process
 from tests.releases.backups import DATA, Agent, fields, store_server
 from tests.releases.interface import leaves

@@ -5,9 +5,9 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
-from etcd_backup.catalog import Backup
-from etcd_backup.layout import BackupPath
-from etcd_backup.manifest import DataObject, Manifest, RestoreTest, Snapshot, Source
+from etcd_backup.catalog.listing import Backup
+from etcd_backup.formats.layout import BackupPath
+from etcd_backup.formats.manifest import DataObject, Manifest, RestoreTest, Snapshot, Source
 
 
 def manifest(

@@ -3,9 +3,9 @@
 from datetime import UTC, datetime, timedelta
 from email.utils import format_datetime
 
-from etcd_backup.location import Location
-from etcd_backup.manifest import RestoreTest, encode
-from etcd_backup.store import Listing, StoredObject
+from etcd_backup.formats.manifest import RestoreTest, encode
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Listing, StoredObject
 from tests.unit.backup.backups import manifest
 
 NOW = datetime(2026, 12, 20, tzinfo=UTC)

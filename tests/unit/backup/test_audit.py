@@ -5,11 +5,11 @@ from datetime import timedelta
 
 import pytest
 
-from etcd_backup.audit import audit
-from etcd_backup.catalog import find
+from etcd_backup.catalog.listing import find
+from etcd_backup.cli.short_audit import LARGEST, short_audit
+from etcd_backup.commands.audit import audit
 from etcd_backup.errors import ArchivedError, StoreError
-from etcd_backup.manifest import RestoreTest, encode
-from etcd_backup.short_audit import LARGEST, short_audit
+from etcd_backup.formats.manifest import RestoreTest, encode
 from etcd_operator.agent_api.name_set import may_have
 from etcd_operator.agent_api.reports import Audit
 from tests.unit.backup.backups import manifest

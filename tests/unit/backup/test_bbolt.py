@@ -7,8 +7,8 @@ import struct
 
 import pytest
 
-from etcd_backup.bbolt import Contents, RevisionScan, read_contents
 from etcd_backup.errors import DamagedError
+from etcd_backup.formats.bbolt import Contents, RevisionScan, read_contents
 
 PAGE = 4096
 BUCKET, VALUE = 1, 0

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from etcd_backup.catalog import Backup, choose
+from etcd_backup.catalog.listing import Backup, choose
 from etcd_backup.errors import DamagedError, NotFoundError, RefusedError
 from tests.unit.backup.backups import backup
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_backup.catalog import find, read_catalog
+from etcd_backup.catalog.listing import find, read_catalog
 from etcd_backup.errors import ArchivedError, RejectedError, StoreError
 from tests.unit.backup.memory_store import MemoryStore
 

@@ -12,11 +12,10 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
-from etcd_backup import options, pem
-from etcd_backup.cli import app
+from etcd_backup.cli import app, options, pem
 from etcd_backup.codecs import parse_recipients, read_identities
 from etcd_backup.errors import InputError
-from etcd_backup.etcd import Access
+from etcd_backup.etcd.members import Access
 from etcd_backup.private_keys import has_private_key
 from etcd_operator import pki
 

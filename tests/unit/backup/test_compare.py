@@ -4,10 +4,11 @@ from itertools import count
 
 import pytest
 
-from etcd_backup import compare, save
+from etcd_backup.commands import save
 from etcd_backup.errors import EtcdError, RefusedError
-from etcd_backup.etcd import Access, KeyHash, Member
-from etcd_backup.manifest import Comparison
+from etcd_backup.etcd import compare
+from etcd_backup.etcd.members import Access, KeyHash, Member
+from etcd_backup.formats.manifest import Comparison
 from tests.unit.backup.memory_store import MemoryStore
 
 
@@ -31,7 +32,7 @@ def saved(monkeypatch):
         monkeypatch.setattr(compare, "hash_of", hash_of)
         monkeypatch.setattr(compare, "current_revision", revision)
         monkeypatch.setattr(save, "find_members", lambda _: members)
-        monkeypatch.setattr("etcd_backup.save._Attempt.run", lambda self, _: (self.member.endpoint, self.comparison))
+        monkeypatch.setattr(save._Attempt, "run", lambda self, _: (self.member.endpoint, self.comparison))
         access = Access(tuple(each.endpoint for each in members))
         return save.save(MemoryStore(), access, save.Request("orders", "new"), print)
 

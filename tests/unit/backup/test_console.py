@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_backup.console import Console, Output
+from etcd_backup.cli.console import Console, Output
 from etcd_backup.errors import StoreError
 
 if TYPE_CHECKING:

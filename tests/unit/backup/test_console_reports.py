@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from etcd_backup.console import Console, Output
-from etcd_backup.manifest import Comparison, DataObject, Snapshot, Source
-from etcd_backup.results import document_of
+from etcd_backup.cli.console import Console, Output
+from etcd_backup.cli.results import document_of
+from etcd_backup.formats.manifest import Comparison, DataObject, Snapshot, Source
 from tests.unit.backup.backups import backup
 
 if TYPE_CHECKING:

@@ -5,9 +5,9 @@ import hashlib
 import pytest
 
 from etcd_backup.codecs import zstd
+from etcd_backup.commands.fetch import fetch, fetch_for_test
 from etcd_backup.errors import DamagedError
-from etcd_backup.fetch import fetch, fetch_for_test
-from etcd_backup.manifest import DataObject, Snapshot
+from etcd_backup.formats.manifest import DataObject, Snapshot
 from tests.unit.backup.backups import manifest
 from tests.unit.backup.memory_store import MemoryStore
 from tests.unit.backup.test_snapshot_file import SNAPSHOT

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from etcd_backup.errors import InputError
-from etcd_backup.layout import BackupPath, checked_path, checked_segment, snapshot_file, split_key
+from etcd_backup.formats.layout import BackupPath, checked_path, checked_segment, snapshot_file, split_key
 
 ORDERS = BackupPath("shop/orders", "a1", "daily")
 

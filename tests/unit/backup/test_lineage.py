@@ -2,9 +2,9 @@
 
 import pytest
 
-from etcd_backup.audit import audit
+from etcd_backup.catalog.predecessors import with_inherited_lineage
+from etcd_backup.commands.audit import audit
 from etcd_backup.errors import RefusedError
-from etcd_backup.predecessors import with_inherited_lineage
 from tests.unit.backup.memory_store import MemoryStore
 from tests.unit.backup.test_audit import add, default, taken
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from etcd_backup.errors import DamagedError
-from etcd_backup.manifest import RestoreTest, encode, read_manifest, read_restore_test
+from etcd_backup.formats.manifest import RestoreTest, encode, read_manifest, read_restore_test
 from tests.unit.backup.backups import manifest
 
 FULL = manifest(

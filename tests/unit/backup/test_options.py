@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from etcd_backup import options
+from etcd_backup.cli import options
 from etcd_backup.errors import InputError
-from etcd_backup.location import Location
+from etcd_backup.store.location import Location
 
 NO_ACCESS_OPTIONS: dict[str, Any] = {"ca": None, "certificate": None, "key": None, "user": None, "password_file": None}
 NO_STORE_OPTIONS: dict[str, Any] = {"endpoint": None, "region": None, "path_style": None, "ca_file": None}

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_backup.catalog.predecessors import require_unused_name, with_inherited_lineage
 from etcd_backup.errors import NameTakenError
-from etcd_backup.predecessors import require_unused_name, with_inherited_lineage
 from tests.unit.backup.memory_store import MemoryStore
 from tests.unit.backup.test_audit import add, default, taken
 

@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_backup.catalog.retention import Policy
+from etcd_backup.commands.prune import delete, prune
 from etcd_backup.errors import ArchivedError, RefusedError, RejectedError, StoreError
-from etcd_backup.prune import delete, prune
-from etcd_backup.retention import Policy
 from tests.unit.backup.memory_store import MemoryStore
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_backup.catalog import State
+from etcd_backup.catalog.listing import State
 from etcd_backup.cli import app
 from etcd_backup.errors import BackupError
 

@@ -5,10 +5,10 @@ from datetime import UTC, datetime
 
 import pytest
 
-from etcd_backup.catalog import choose
+from etcd_backup.catalog.listing import choose
+from etcd_backup.catalog.retention import Policy, expired
 from etcd_backup.errors import DamagedError, RefusedError
-from etcd_backup.manifest import Source, encode, read_manifest
-from etcd_backup.retention import Policy, expired
+from etcd_backup.formats.manifest import Source, encode, read_manifest
 from tests.unit.backup.backups import backup, manifest
 
 NOW = datetime(2026, 12, 18, tzinfo=UTC)

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from etcd_backup.catalog.retention import Policy, expired
 from etcd_backup.errors import InputError, RefusedError
-from etcd_backup.retention import Policy, expired
 from tests.unit.backup.backups import backup
 
 NOW = datetime(2026, 12, 17, 12, tzinfo=UTC)

@@ -11,10 +11,10 @@ import zipfile
 
 import pytest
 
-from etcd_backup import snapshot_file
 from etcd_backup.codecs import zstd
+from etcd_backup.commands import snapshot_file
+from etcd_backup.commands.snapshot_file import SnapshotFile
 from etcd_backup.errors import DamagedError
-from etcd_backup.snapshot_file import SnapshotFile
 from tests.unit.backup.memory_store import MemoryStore
 from tests.unit.backup.test_bbolt import BUCKET, PAGE, VALUE, inline, leaf, revision
 

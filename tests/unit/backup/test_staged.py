@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_backup import staged
+from etcd_backup.commands import staged
 from etcd_backup.errors import DamagedError, InputError, LocalError
-from etcd_backup.restored_etcd import write_certificate
+from etcd_backup.etcd.restored_etcd import write_certificate
 from tests.unit.backup.backups import manifest
 
 if TYPE_CHECKING:

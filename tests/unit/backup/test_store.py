@@ -8,10 +8,10 @@ from unittest.mock import Mock
 import pytest
 from botocore.exceptions import HTTPClientError
 
-from etcd_backup import store as stores
 from etcd_backup.errors import StoreError
-from etcd_backup.location import Location
-from etcd_backup.store import Store
+from etcd_backup.store import s3 as stores
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 
 
 class _Client:

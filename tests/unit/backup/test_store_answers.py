@@ -8,10 +8,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_backup import store as stores
 from etcd_backup.errors import ArchivedError, StoreError
-from etcd_backup.location import Location
-from etcd_backup.store import Store
+from etcd_backup.store import s3 as stores
+from etcd_backup.store.location import Location
+from etcd_backup.store.s3 import Store
 
 TIME = "2026-12-17T06:00:00Z"
 

@@ -12,10 +12,10 @@ import pyrage
 import pytest
 
 from etcd_backup import codecs
-from etcd_backup.body import Body
 from etcd_backup.errors import DamagedError, InputError
+from etcd_backup.formats.snapshot import HashCheck
 from etcd_backup.pipeline import Pipeline, StalledError
-from etcd_backup.snapshot import HashCheck
+from etcd_backup.store.body import Body
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -6,9 +6,9 @@ from unittest.mock import Mock
 
 import pytest
 
+from etcd_backup.commands.verify import read_all, verify
 from etcd_backup.errors import DamagedError, LocalError
-from etcd_backup.restored_etcd import Programs
-from etcd_backup.verify import read_all, verify
+from etcd_backup.etcd.restored_etcd import Programs
 from tests.unit.backup.backups import manifest
 from tests.unit.backup.test_fetch import saved
 from tests.unit.backup.test_snapshot_file import SNAPSHOT

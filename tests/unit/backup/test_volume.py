@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from etcd_backup.cli import app
-from etcd_backup.restored_etcd import write_certificate
+from etcd_backup.etcd.restored_etcd import write_certificate
 from tests.unit.backup.test_wal import encoded, entries, snapshot
 
 

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_backup.commands.progress import reported_on
 from etcd_backup.errors import InputError
-from etcd_backup.progress import reported_on
 from etcd_operator.agent_api.errors import ErrorCode
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.kube.errors import Refused

@@ -1,0 +1,119 @@
+"""The commands that only read backups."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from etcd_backup.catalog.listing import Backup, read_catalog, require_any_manifest
+from etcd_backup.cli import options
+from etcd_backup.cli.command import combined, command, timeout_option
+from etcd_backup.cli.common_options import IDENTITY_OPTION, identities_in, with_store
+from etcd_backup.cli.console import Console, size, table
+from etcd_backup.cli.lookup import backup_or_file, folder_of, readable
+from etcd_backup.cli.results import document_of
+from etcd_backup.commands.target import STANDARD_OUTPUT, written
+from etcd_backup.errors import (
+    InputError,
+)
+from etcd_operator.agent_api.untrusted import printable
+
+if TYPE_CHECKING:
+    from etcd_backup.store.s3 import Store
+
+
+@command
+@with_store
+@click.argument("path", default="")
+def list_(console: Console, store: Store, path: str) -> None:
+    """List backups, newest first: all, or those below PATH."""
+    backups, _ = read_catalog(store, folder_of(path))
+    require_any_manifest(backups)
+    for backup in backups:
+        if backup.unreadable is not None:
+            console.note(f"Warning: {backup.path} can't be read: {backup.unreadable}")
+    header = ("PATH", "CREATED (UTC)", "REVISION", "SIZE", "STORED", "STATE")
+    text = table(header, [_row(backup) for backup in backups]) if backups else "There are no backups."
+    console.result({"backups": [document_of(backup) for backup in backups]}, text)
+
+
+@command
+@with_store
+@click.argument("path")
+@timeout_option("1h")
+def describe(console: Console, store: Store, path: str, **_: Any) -> None:
+    """Show all that is known about one backup."""
+    found = backup_or_file(console, store, path)
+    if isinstance(found, Backup) and found.unreadable is not None:  # its restore test may have failed
+        raise found.unreadable
+    document = {**document_of(found), "skipped": found.skipped} if isinstance(found, Backup) else found.to_json()
+    console.result(document, "\n".join(_lines(document)))
+
+
+@command
+@with_store
+@click.argument("path")
+@click.argument("file", type=click.Path(allow_dash=True, readable=False))
+@combined(
+    IDENTITY_OPTION,
+    click.option("--force", is_flag=True, help="Replace FILE if it exists."),
+    click.option("--skip-hash-check", is_flag=True, help="Accept a file without etcd's hash, such as member/snap/db."),
+    click.option("--progress-port", type=click.IntRange(1, 65535), help="Report the progress over HTTP on this port."),
+    timeout_option("1h"),
+)
+def fetch(console: Console, store: Store, path: str, file: str, **values: Any) -> None:
+    """Write a backup's snapshot to FILE, checked, for `etcdutl snapshot restore`. With -, to standard output."""
+    from etcd_backup.commands import fetch as fetching
+    from etcd_backup.commands.progress import reported_on
+
+    if file == STANDARD_OUTPUT and console.is_json:
+        raise InputError("the snapshot and JSON can't both go to standard output: use --result-file instead of -o json")
+    timeout = options.duration(values["timeout"]).total_seconds()
+    with written(file, force=values["force"]) as target:
+        found = backup_or_file(console, store, path)
+        with console.progress("Fetching") as show, reported_on(values["progress_port"], show) as progress:
+            if isinstance(found, Backup):
+                manifest, identities = readable(found), identities_in(values["identity"])
+                contents = fetching.fetch(store, manifest, target, identities, timeout=timeout, progress=progress)
+                name, version = str(manifest.path), manifest.source.version
+            else:
+                skip = values["skip_hash_check"]
+                contents = found.fetch(target, skip_hash_check=skip, timeout=timeout, progress=progress)
+                name, version = found.stored.key, contents.storage_version
+        summary = f"{name}: revision {contents.revision}, {size(target.stat().st_size)}"
+    document = {"path": name, "file": file, "etcdVersion": version, **contents.to_json()}
+    if file == STANDARD_OUTPUT:
+        console.report(document, f"Fetched {summary}")
+    else:
+        console.result({**document, "file": str(target)}, f"{target} is {summary}")
+
+
+def _row(backup: Backup) -> tuple[str, ...]:
+    manifest = backup.manifest
+    if manifest is None:
+        return str(backup.path), "", "", "", "", backup.state.value
+    return (
+        str(backup.path),
+        f"{manifest.created:%Y-%m-%d %H:%M:%S}",
+        str(manifest.snapshot.revision),
+        size(manifest.snapshot.size),
+        size(manifest.data.size),
+        backup.state.value,
+    )
+
+
+def _lines(document: dict[str, Any], indent: str = "") -> list[str]:
+    """Nested fields as indented lines; empty ones are left out."""
+    lines: list[str] = []
+    for name, value in document.items():
+        if isinstance(value, dict):
+            nested = _lines(value, f"{indent}  ")
+            lines += [printable(f"{indent}{name}:"), *nested] if nested else []
+        elif value:
+            shown = ", ".join(map(str, value)) if isinstance(value, list) else value
+            lines.append(printable(f"{indent}{name}: {shown}"))
+    return lines
+
+
+COMMANDS = (list_, describe, fetch)

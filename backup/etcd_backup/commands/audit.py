@@ -1,0 +1,181 @@
+"""Checks, after a backup, whether a restore would find it, and what has happened to the backups before it."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from etcd_backup.catalog.listing import (
+    MOST_UNANSWERED,
+    State,
+    choose,
+    concurrent_uids,
+    not_replaced,
+    read_catalog,
+    unrelated_uids,
+)
+from etcd_backup.errors import BackupError, DamagedError, RejectedError, StoreError
+from etcd_backup.formats.layout import EXPIRED, MANIFEST, RESTORE_TEST
+from etcd_backup.formats.manifest import write_time
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from datetime import datetime
+
+    from etcd_backup.catalog.listing import Backup
+    from etcd_backup.formats.layout import BackupPath
+    from etcd_backup.formats.manifest import Manifest
+    from etcd_backup.store.s3 import Store
+
+_PROBED = 100
+"""Of how many backups the first byte is read, newest first."""
+
+_CONNECTIONS = 8
+
+
+@dataclass(frozen=True, slots=True)
+class Audit:
+    """The state of a cluster's backups after a new one.
+
+    `problem` is why the cluster's path doesn't mean the new backup. `earlier` has the backups of each other cluster
+    that makes the path ambiguous. `lost` says of each backup that can't be relied on why. `verified` is the time of the
+    newest one that has passed a test, is intact, and has the recipients of the new one. `other_keys` counts the
+    encrypted ones that have none of these recipients.
+    """
+
+    problem: str
+    earlier: tuple[tuple[Backup, ...], ...] = ()
+    lost: tuple[str, ...] = ()
+    verified: datetime | None = None
+    other_keys: int = 0
+
+    def to_json(self) -> dict[str, Any]:
+        """The audit as a JSON object."""
+        return {
+            "problem": self.problem,
+            "earlier": [_summary(each) for each in self.earlier],
+            "earlierCount": len(self.earlier),
+            "lost": list(self.lost),
+            "lostCount": len(self.lost),
+            "verifiedCreatedAt": self.verified and write_time(self.verified),
+            "otherKeys": self.other_keys,
+        }
+
+
+def audit(store: Store, path: BackupPath) -> Audit:
+    """Check the backups of the cluster whose newest one should be at `path`.
+
+    Raises StoreError if the store gives no answer for that one, for one that may be the newest tested one, or for many.
+    """
+    backups, listing = read_catalog(store, path.cluster)
+    named = [each for each in backups if each.path.cluster == path.cluster]
+    written = {item.key: item.modified for item in listing.objects}
+    own = [each for each in named if each.path.uid == path.uid and each.path.key(EXPIRED) not in written]
+    refusals = _refusals(store, own[:_PROBED])
+    lost = _losses(own, written, refusals)
+    sound = _newest([each for each in own if each.path not in lost], State.VERIFIED)
+    for backup in own:
+        may_be_last_tested = backup.path.key(RESTORE_TEST) in written and (not sound or backup.may_be_newer_than(sound))
+        error = backup.unreadable or refusals.get(backup.path)
+        if error is not None and _is_unanswered(error) and (backup.path == path or may_be_last_tested):
+            raise error
+    new = next((each.manifest for each in named if each.path == path), None)
+    if new is None:
+        return Audit(f"the store doesn't return the manifest of {path}")
+    intact = [(each.state, each.manifest) for each in not_replaced(own) if each.manifest and each.path not in lost]
+    keys = _keys(new)
+    tested = (each.created for state, each in intact if state is State.VERIFIED and _keys(each) == keys)
+    others = unrelated_uids(path.uid, named) | concurrent_uids(path.uid, named)
+    newest_first = dict.fromkeys(each.path.uid for each in named if each.path.uid in others)
+    return Audit(
+        problem=f"{path}: {lost[path]}" if path in lost else _problem(backups, new),
+        earlier=tuple(tuple(each for each in named if each.path.uid == uid) for uid in newest_first),
+        lost=tuple(f"{each.name}: {why}" for each, why in lost.items()),
+        verified=max(tested, default=None),
+        other_keys=sum(
+            bool(each.manifest and each.manifest.recipients and not keys & _keys(each.manifest)) for each in own
+        ),
+    )
+
+
+def _problem(backups: Sequence[Backup], new: Manifest) -> str:
+    try:
+        chosen = choose(backups, new.path.cluster)
+    except BackupError as error:
+        return str(error)
+    found = chosen.manifest
+    same = found is not None and (found.path.uid, found.source.cluster_id) == (new.path.uid, new.source.cluster_id)
+    if same and found is not None and found.snapshot.revision >= new.snapshot.revision:
+        return ""
+    return f"{new.path.cluster} means {chosen.path}, not {new.path}"
+
+
+def _losses(
+    backups: Sequence[Backup], written: Mapping[str, datetime], refusals: Mapping[BackupPath, BackupError]
+) -> dict[BackupPath, str]:
+    causes = {path: error.cause for path, error in refusals.items()}
+    found = {each.path: _change(each, written) or causes.get(each.path, "") for each in backups}
+    return {path: why for path, why in found.items() if why}
+
+
+def _refusals(store: Store, backups: Sequence[Backup]) -> dict[BackupPath, BackupError]:
+    found: dict[BackupPath, BackupError] = {}
+    pool = ThreadPoolExecutor(_CONNECTIONS)
+    try:
+        for backup, error in zip(backups, pool.map(lambda each: _refusal(store, each), backups), strict=True):
+            if error is not None:
+                found[backup.path] = error
+                if sum(map(_is_unanswered, found.values())) >= MOST_UNANSWERED:
+                    raise error
+    finally:
+        pool.shutdown(cancel_futures=True)
+    return found
+
+
+def _is_unanswered(error: BackupError) -> bool:
+    return isinstance(error, StoreError) and not isinstance(error, RejectedError)
+
+
+def _change(backup: Backup, written: Mapping[str, datetime]) -> str:
+    """Return what the listing and the manifest show; empty if the backup is as it was."""
+    if backup.unreadable is not None:
+        return backup.unreadable.cause
+    if backup.manifest is None or backup.problem is not None:
+        return backup.problem or ""
+    if backup.test is not None and not backup.test.passed:
+        return f"its restore test failed: {backup.test.message}"
+    checked = max(written[key] for name in (MANIFEST, RESTORE_TEST) if (key := backup.path.key(name)) in written)
+    is_newer = written[backup.path.key(backup.manifest.data.file)] > checked
+    return "its data was written again after it was checked" if is_newer else ""
+
+
+def _refusal(store: Store, backup: Backup) -> BackupError | None:
+    """Return why the store doesn't return the data: it may be archived, or the store's own key may be gone."""
+    if backup.manifest is None or backup.problem is not None:
+        return None
+    try:
+        store.read_range(backup.path.key(backup.manifest.data.file), 0, 1, lambda _: None)
+    except (StoreError, DamagedError) as error:
+        return error
+    return None
+
+
+def _keys(manifest: Manifest) -> set[str]:
+    """Return the recipients without the comments of SSH keys."""
+    return {" ".join(each.split()[:2]) for each in manifest.recipients}
+
+
+def _newest(backups: Sequence[Backup], *states: State) -> Backup | None:
+    return next((each for each in not_replaced(backups) if each.state in states), None)
+
+
+def _summary(backups: Sequence[Backup]) -> dict[str, Any]:
+    """Describe a cluster by the backup that a restore would take, and by the keys of its last restore test."""
+    backup, tested = _newest(backups, State.VERIFIED, State.UNTESTED) or backups[0], _newest(backups, State.VERIFIED)
+    found: dict[str, Any] = {"clusterUID": backup.path.uid, "name": backup.path.name}
+    if backup.manifest is not None:
+        found |= {"createdAt": write_time(backup.manifest.created), "revision": backup.manifest.snapshot.revision}
+    if tested is not None and tested.test is not None:
+        found["keys"] = tested.test.keys
+    return found

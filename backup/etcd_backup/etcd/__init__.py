@@ -1,0 +1,1 @@
+"""Talks to etcd: to the members of a cluster, and to a restored copy."""

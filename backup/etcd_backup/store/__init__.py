@@ -1,0 +1,1 @@
+"""The client of an S3-compatible store."""

@@ -1,0 +1,412 @@
+"""The S3 client. A method returns what the store has answered, or raises `StoreError`, which is not an answer.
+
+Retries are done here and not in boto3, because what a lost answer means depends on the operation.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import math
+import random
+import threading
+import time
+from base64 import b64encode
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from email.utils import parsedate_to_datetime
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any, TypeGuard
+
+from botocore.exceptions import (
+    BotoCoreError,
+    ClientError,
+    HTTPClientError,
+    IncompleteReadError,
+    NoCredentialsError,
+    PartialCredentialsError,
+)
+from botocore.exceptions import (
+    ConnectionError as UnreachableError,
+)
+from botocore.parsers import ResponseParserError
+from urllib3.exceptions import HTTPError
+
+from etcd_backup.errors import DamagedError, StoreError
+from etcd_backup.formats.manifest import LIMITS, YEARS
+from etcd_backup.pipeline import BLOCK
+from etcd_backup.store.body import Body, mark_as_sent
+from etcd_backup.store.client import new_client
+from etcd_backup.store.explain import code_of, is_denied, may_pass, refusal, silence, status_of
+from etcd_operator.agent_api.errors import ErrorCode
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Mapping
+
+    from etcd_backup.store.location import Location
+
+_ATTEMPTS = 6
+_FIRST_PAUSE = 0.1
+_LONGEST_PAUSE = 5.0
+_LARGEST_DOCUMENT = LIMITS.size + 1
+_MOST_PAGES = 2000
+_MOST_OBJECTS = 500_000
+_LONGEST_KEY = 1024
+
+
+class _LostError(Exception):
+    """No complete answer came. The request may have been carried out."""
+
+
+# No answer, or an incomplete one. botocore doesn't translate every error of the HTTP library that it uses.
+_SILENCE = (_LostError, UnreachableError, HTTPClientError, IncompleteReadError, ResponseParserError, HTTPError, OSError)
+# What botocore raises for a field that isn't a number or a time, or for XML that is nested too deeply.
+_MALFORMED = (ValueError, TypeError, KeyError, AttributeError, OverflowError, RuntimeError)
+
+
+@dataclass(frozen=True, slots=True)
+class StoredObject:
+    """One object; `key` is relative to the store's prefix, `modified` by the store's clock."""
+
+    key: str
+    size: int
+    modified: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class Listing:
+    """All objects below a path, complete, and the date that the store gave its answer."""
+
+    objects: tuple[StoredObject, ...]
+    date: str | None
+
+    @property
+    def time(self) -> datetime:
+        """The store's time when it was asked."""
+        try:
+            found = parsedate_to_datetime(self.date or "")
+        except (ValueError, OverflowError):
+            raise StoreError("the store's response has no valid Date, so the age of its objects is unknown") from None
+        return found if found.tzinfo else found.replace(tzinfo=UTC)
+
+
+class Store:
+    """A bucket, or a part of one. May be used by several threads at once.
+
+    After `deadline`, on the monotonic clock, requests are still sent, but not repeated. `hides_missing` is whether the
+    store has denied access to an object that doesn't exist. It may then deny access to all others, too.
+    """
+
+    def __init__(self, location: Location, *, deadline: float = math.inf) -> None:
+        self.location = location
+        self.hides_missing = False
+        self._deadline = deadline
+        self._client = new_client(location)
+        self._client.meta.events.register("before-send.s3.UploadPart", mark_as_sent)
+
+    def list(self, path: str = "") -> Listing:
+        """All objects below `path`. Raises StoreError if the listing may be incomplete."""
+        return self._list(f"{path}/" if path else "")
+
+    def _list(self, start: str) -> Listing:
+        """All objects whose key begins with `start`."""
+        prefix = self._key(start)
+        found: list[StoredObject] = []
+        token: dict[str, str] = {}
+        for _ in range(_MOST_PAGES):
+            page = self._ask("list_objects_v2", Prefix=prefix, **token)
+            if "Name" not in page:  # another kind of answer, which botocore reads as an empty listing
+                raise StoreError(
+                    f"{self.location} answered with something else than a listing of the bucket",
+                    "check --s3-endpoint, and try --s3-path-style",
+                    ErrorCode.WRONG_ADDRESSING,
+                )
+            contents = page.get("Contents", ())
+            if page.get("KeyCount", 0) > len(contents):
+                raise StoreError(f"{self.location} gave an incomplete listing: try again")
+            skip = len(self._key(""))
+            if not all(item.get("Key", "").startswith(prefix) and "Key" in item for item in contents):
+                raise self._malformed("a listing has keys outside of its prefix")
+            found += [self._object(item["Key"][skip:], item.get("Size"), item.get("LastModified")) for item in contents]
+            if len(found) > _MOST_OBJECTS:
+                break
+            if not page.get("IsTruncated"):
+                return Listing(tuple(found), page["ResponseMetadata"]["HTTPHeaders"].get("date"))
+            following = {"ContinuationToken": page.get("NextContinuationToken", "")}
+            if following in ({"ContinuationToken": ""}, token):
+                raise StoreError(f"{self.location} gave an incomplete listing: its next page can't be asked for")
+            token = following
+        raise self._too_many()
+
+    def get(self, key: str) -> bytes | None:
+        """The content of a small object; None only if the store has answered that there is no such object.
+
+        An object that isn't small is cut off: it can't be one of ours.
+        """
+
+        def read() -> bytes:
+            answer = self._client.get_object(Bucket=self.location.bucket, Key=self._key(key))
+            with answer["Body"] as body:
+                content: bytes = body.read(_LARGEST_DOCUMENT)
+            if len(content) < min(answer.get("ContentLength", 0), _LARGEST_DOCUMENT):
+                raise _LostError("the answer was cut off")
+            return content
+
+        try:
+            content: bytes = self._repeat("get_object", read)
+        except ClientError as error:
+            if code_of(error) == "NoSuchKey" or self._is_hidden(key, error):
+                return None
+            raise refusal(self.location, "get_object", error) from error
+        return content
+
+    def read_range(self, key: str, start: int, size: int, take: Callable[[bytes], None]) -> None:
+        """Hand `size` bytes of an object from `start` to `take`, in blocks; `take` may raise to end it."""
+        done = 0
+
+        def read() -> None:
+            nonlocal done
+            first = start + done
+            wanted = f"bytes={first}-{start + size - 1}"
+            answer = self._client.get_object(Bucket=self.location.bucket, Key=self._key(key), Range=wanted)
+            with answer["Body"] as body:
+                if first and not answer.get("ContentRange", "").startswith(f"bytes {first}-"):
+                    raise StoreError(f"{self.location} can't read a part of an object")
+                while done < size:
+                    block = body.read(min(BLOCK, size - done))
+                    if not block:
+                        raise _LostError("the answer was cut off")
+                    done += len(block)
+                    take(block)
+
+        try:
+            self._repeat("get_object", read)
+        except ClientError as error:
+            if code_of(error) in ("NoSuchKey", "InvalidRange"):
+                raise DamagedError(f"the stored object {key} is missing or too short") from error
+            raise refusal(self.location, "get_object", error) from error
+
+    def create(self, key: str, content: bytes) -> bool:
+        """Write a small object unless there is one of that name; return whether `content` is what is there now.
+
+        If this raises StoreError, the object may have been written all the same.
+        """
+        try:
+            self._repeat("put_object", lambda: self._put(key, content, IfNoneMatch="*"))
+        except ClientError as error:
+            status = status_of(error)
+            if status in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_IMPLEMENTED):  # it knows no such condition: look first
+                if self.get(key) is None:
+                    self.put(key, content)
+            elif status != HTTPStatus.PRECONDITION_FAILED:
+                raise refusal(self.location, "put_object", error) from error
+        return self.get(key) == content
+
+    def refuses_replacement(self, key: str, content: bytes) -> bool:
+        """Whether the store refuses to create an existing object again. Writes the same `content` if it doesn't."""
+        try:
+            self._repeat("put_object", lambda: self._put(key, content, IfNoneMatch="*"))
+        except ClientError as error:
+            return status_of(error) == HTTPStatus.PRECONDITION_FAILED
+        return False
+
+    def put(self, key: str, content: bytes) -> None:
+        """Write a small object, replacing one of that name."""
+        self._ask("put_object", Key=self._key(key), Body=content, ContentMD5=_digest(content))
+
+    def stat(self, key: str) -> StoredObject | None:
+        """What the store knows of an object; None if there is none, in a bucket that is known to exist."""
+        try:
+            answer = self._repeat(
+                "head_object", lambda: self._client.head_object(Bucket=self.location.bucket, Key=self._key(key))
+            )
+        except ClientError as error:
+            if status_of(error) == HTTPStatus.NOT_FOUND or self._is_hidden(key, error):
+                return None
+            raise refusal(self.location, "head_object", error) from error
+        return self._object(key, answer.get("ContentLength"), answer.get("LastModified"))
+
+    def delete(self, key: str) -> None:
+        """Delete an object; return also if there was none."""
+        try:
+            self._repeat(
+                "delete_object", lambda: self._client.delete_object(Bucket=self.location.bucket, Key=self._key(key))
+            )
+        except ClientError as error:
+            if code_of(error) != "NoSuchKey":  # Google Cloud Storage; the others report success
+                raise refusal(self.location, "delete_object", error) from error
+
+    def require_time(self) -> None:
+        """Raise StoreError after the deadline."""
+        if time.monotonic() > self._deadline:
+            raise StoreError(f"{self.location} is too slow: it was not done within --timeout")
+
+    def begin_upload(self, key: str) -> str:
+        """Begin an object that is sent in parts; returns the ID of the upload."""
+        upload: str | None = self._ask("create_multipart_upload", Key=self._key(key)).get("UploadId")
+        if not upload:
+            raise self._malformed("an upload has no ID")
+        return upload
+
+    def send_part(self, key: str, upload: str, number: int, body: Body) -> str:
+        """Send one part; returns the tag with which `complete_upload` names it."""
+        digest = _digest(body.content)
+
+        def send() -> str:
+            body.restart()
+            try:
+                tag: str = self._client.upload_part(
+                    Bucket=self.location.bucket,
+                    Key=self._key(key),
+                    UploadId=upload,
+                    PartNumber=number,
+                    Body=body,
+                    ContentMD5=digest,
+                )["ETag"]
+            except ClientError:
+                body.was_answered()
+                raise
+            return tag
+
+        try:
+            part: str = self._repeat("upload_part", send, body.pipeline.require_running)
+        except ClientError as error:
+            raise refusal(self.location, "upload_part", error) from error
+        return part
+
+    def complete_upload(self, key: str, upload: str, tags: Mapping[int, str]) -> str | None:
+        """Make an object of its parts; returns its version ID in a bucket with versions."""
+        parts = [{"PartNumber": number, "ETag": tag} for number, tag in sorted(tags.items())]
+        try:
+            answer = self._repeat(
+                "complete_multipart_upload",
+                lambda: self._client.complete_multipart_upload(
+                    Bucket=self.location.bucket, Key=self._key(key), UploadId=upload, MultipartUpload={"Parts": parts}
+                ),
+            )
+        except ClientError as error:
+            if code_of(error) != "NoSuchUpload":
+                raise refusal(self.location, "complete_multipart_upload", error) from error
+            # An earlier request completed it, and its answer was lost. The caller checks the object's size.
+            answer = self._ask("head_object", Key=self._key(key))
+        version: str | None = answer.get("VersionId")
+        return version if version is None or len(version) <= _LONGEST_KEY else None
+
+    def uploads(self, path: str) -> Iterator[tuple[str, str, datetime]]:
+        """Unfinished uploads of objects whose key begins with `path`: key, ID, and when each was begun."""
+        skip = len(self._key(""))
+        position: dict[str, str] = {}
+        count = 0
+        for _ in range(_MOST_PAGES):
+            page = self._ask("list_multipart_uploads", Prefix=self._key(path), **position)
+            for upload in page.get("Uploads", ()):
+                key, begun = upload.get("Key", ""), upload.get("Initiated")
+                if (count := count + 1) > _MOST_OBJECTS:
+                    raise self._too_many()
+                if key.startswith(self._key(path)) and upload.get("UploadId") and _is_time(begun):
+                    yield key[skip:], upload["UploadId"], begun
+            following = {
+                "KeyMarker": page.get("NextKeyMarker", ""),
+                "UploadIdMarker": page.get("NextUploadIdMarker", ""),
+            }
+            if not page.get("IsTruncated") or following == position:
+                return
+            position = following
+        raise self._too_many()
+
+    def abort_upload(self, key: str, upload: str) -> None:
+        """Drop an unfinished upload and its parts; return also if there is none."""
+        try:
+            self._repeat(
+                "abort_multipart_upload",
+                lambda: self._client.abort_multipart_upload(
+                    Bucket=self.location.bucket, Key=self._key(key), UploadId=upload
+                ),
+            )
+        except ClientError as error:
+            if code_of(error) not in ("NoSuchUpload", "NoSuchKey"):
+                raise refusal(self.location, "abort_multipart_upload", error) from error
+
+    def _key(self, key: str) -> str:
+        return f"{self.location.prefix}/{key}" if self.location.prefix else key
+
+    def _is_hidden(self, key: str, error: ClientError) -> bool:
+        """Whether the store has denied access to an object, and a complete listing shows that there is none.
+
+        Ceph answers like that for a missing object if a policy allows to list only some prefixes.
+        """
+        if not is_denied(error):
+            return False
+        try:
+            missing = all(item.key != key for item in self._list(key).objects)
+        except StoreError:
+            return False
+        self.hides_missing |= missing
+        return missing
+
+    def _object(self, key: str, size: object, modified: object) -> StoredObject:
+        if not isinstance(size, int) or size < 0 or not _is_time(modified) or len(key) > _LONGEST_KEY:
+            raise self._malformed("an object has no valid key, size or time")
+        return StoredObject(key, size, modified)
+
+    def _malformed(self, what: str) -> StoreError:
+        return StoreError(f"{self.location} gave an answer that isn't S3's ({what})", "check --s3-endpoint")
+
+    def _too_many(self) -> StoreError:
+        cause = f"{self.location} lists more than {_MOST_OBJECTS} objects or {_MOST_PAGES} pages"
+        return StoreError(cause, "name a longer path, or give backups a prefix of their own")
+
+    def _put(self, key: str, content: bytes, **condition: str) -> object:
+        return self._client.put_object(
+            Bucket=self.location.bucket, Key=self._key(key), Body=content, ContentMD5=_digest(content), **condition
+        )
+
+    def _ask(self, operation: str, **parameters: Any) -> Any:
+        """Call an operation that may be repeated; raise StoreError whatever the store has against it."""
+        try:
+            return self._repeat(
+                operation, lambda: getattr(self._client, operation)(Bucket=self.location.bucket, **parameters)
+            )
+        except ClientError as error:
+            raise refusal(self.location, operation, error) from error
+
+    def _repeat(self, operation: str, call: Callable[[], Any], check: Callable[[], None] = lambda: None) -> Any:
+        """Call until there is an answer; raise ClientError for a refusal and StoreError if no attempt gets one.
+
+        `check` is called before each further attempt, and ends them by raising.
+        """
+        pause = _FIRST_PAUSE
+        for attempt in range(1, _ATTEMPTS + 1):
+            try:
+                return call()
+            except ClientError as error:
+                if self._is_last(attempt) or not may_pass(error):
+                    raise
+            except (NoCredentialsError, PartialCredentialsError) as error:
+                raise StoreError(
+                    "there are no credentials for the store",
+                    "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or another source that AWS's tools read",
+                    ErrorCode.NO_CREDENTIALS,
+                ) from error
+            except _SILENCE as error:
+                check()
+                if self._is_last(attempt) or not may_pass(error):
+                    raise silence(self.location, operation, error) from error
+            except BotoCoreError as error:
+                raise StoreError(f"{self.location} can't be asked: {error}") from error
+            except _MALFORMED as error:
+                raise self._malformed(f"{type(error).__name__} in {operation}") from error
+            threading.Event().wait(pause * random.uniform(0.5, 1.0))  # noqa: S311 - spreads load, hides nothing
+            pause = min(pause * 3, _LONGEST_PAUSE)
+        raise AssertionError(operation)
+
+    def _is_last(self, attempt: int) -> bool:
+        return attempt == _ATTEMPTS or time.monotonic() > self._deadline
+
+
+def _is_time(value: object) -> TypeGuard[datetime]:
+    return isinstance(value, datetime) and value.tzinfo is not None and value.year in YEARS
+
+
+def _digest(content: bytes | memoryview) -> str:
+    """The hash with which a store finds out that it got something else: the only one that every store knows."""
+    return b64encode(hashlib.md5(content, usedforsecurity=False).digest()).decode()
