@@ -32,7 +32,8 @@ def saved(monkeypatch):
         monkeypatch.setattr(compare, "hash_of", hash_of)
         monkeypatch.setattr(compare, "current_revision", revision)
         monkeypatch.setattr(save, "find_members", lambda _: members)
-        monkeypatch.setattr(save._Attempt, "run", lambda self, _: (self.member.endpoint, self.comparison))
+        run = "etcd_backup.commands.save._Attempt.run"
+        monkeypatch.setattr(run, lambda self, _: (self.member.endpoint, self.comparison))
         access = Access(tuple(each.endpoint for each in members))
         return save.save(MemoryStore(), access, save.Request("orders", "new"), print)
 
