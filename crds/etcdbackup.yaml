@@ -28,14 +28,15 @@ spec:
         - {name: Phase, type: string, jsonPath: .status.phase}
         - {name: Restore Test, type: string, jsonPath: .status.restoreTest.result}
         - {name: Size, type: string, jsonPath: .status.size}
-        - {name: Path, type: string, jsonPath: .status.path, description: Identifies the backup for a restore}
+        - {name: Path, type: string, jsonPath: .status.path, description: The path to use in a restore}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
         - {name: Message, type: string, priority: 1, jsonPath: .status.message}
       schema:
         openAPIV3Schema:
           description: |-
-            EtcdBackup is a backup of an EtcdCluster. If the store already has a backup with this name for the cluster,
-            or for an earlier one with its name, no new one is taken. Deleting an EtcdBackup doesn't delete data.
+            EtcdBackup requests and describes one backup of an EtcdCluster. Backups are never overwritten: the request
+            fails if the store already has a backup with this name, from this cluster or an earlier cluster with the
+            same name. Deleting an EtcdBackup doesn't delete its data from the store.
           type: object
           required: [spec]
           x-kubernetes-validations:
@@ -54,7 +55,9 @@ spec:
                   message: "a backup can't change: create another EtcdBackup"
               properties:
                 clusterName:
-                  description: The EtcdCluster in the same namespace. Its spec.backup has the destination.
+                  description: |-
+                    The name of an EtcdCluster in the same namespace. The cluster's spec.backup.storeName selects the
+                    store.
                   type: string
                   minLength: 1
                   maxLength: 52
@@ -64,58 +67,62 @@ spec:
                   default: true
                 ttl:
                   description: |-
-                    How long the backup is kept. By default it is kept indefinitely. For scheduled backups, the
-                    cluster's retention applies.
+                    How long the backup is kept, such as 720h. By default, it is kept indefinitely. Scheduled backups
+                    follow the cluster's retention policy instead.
                   type: string
                   maxLength: 20
                   x-kubernetes-validations:
                     - rule: self.matches('^([0-9]{1,5}h)?([0-9]{1,4}m)?$') && self.matches('[1-9]')
                       message: use hours and minutes, such as 720h for 30 days
             status:
-              description: The last state that the operator observed.
+              description: The most recently observed state of the backup.
               type: object
               properties:
                 phase:
                   description: Waiting, Saving, Testing, Complete or Failed.
                   type: string
-                message: {type: string, description: "What the backup is waiting for, or what failed and what to do"}
-                path: {type: string, description: "The path in the store, which identifies the backup for a restore"}
-                storeName: {type: string, description: The EtcdBackupStore with the backup.}
-                location: {type: string, description: "The bucket and the folder in it, such as s3://backups/eu"}
-                clusterUID: {type: string, description: "The UID of the EtcdCluster, which distinguishes clusters with the same name."}
-                clusterID: {type: string, description: "etcd's cluster ID, which a restore in place changes."}
-                afterRollback: {type: string, description: "The rollback of the cluster that a user had accepted when the backup began, if any."}
-                createdAt: {type: string, format: date-time, description: "When it was complete, by the store's clock"}
-                duration: {type: string, description: "How long saving took, such as 12s"}
-                size: {type: string, description: Size of the database.}
-                storedSize: {type: string, description: "Size in the store, compressed and encrypted."}
-                revision: {type: integer, format: int64, description: "etcd's revision in the backup."}
+                message: {type: string, description: "What the backup is waiting for, or why it failed and what to do."}
+                path: {type: string, description: The backup's path in the store. Use this path in a restore.}
+                storeName: {type: string, description: The name of the EtcdBackupStore that contains the backup.}
+                location: {type: string, description: "The bucket and prefix, such as s3://backups/eu."}
+                clusterUID: {type: string, description: "The UID of the EtcdCluster, which distinguishes clusters that had the same name."}
+                clusterID: {type: string, description: etcd's cluster ID when the backup was taken. An EtcdRestore changes a cluster's ID.}
+                afterRollback: {type: string, description: "Identifies the last data rollback that a user had accepted when the backup started, if any."}
+                createdAt: {type: string, format: date-time, description: "When the upload finished, according to the store's clock."}
+                duration: {type: string, description: "How long it took to save the backup, such as 12s."}
+                size: {type: string, description: The size of the database.}
+                storedSize: {type: string, description: "The size in the store, after compression and encryption."}
+                revision: {type: integer, format: int64, description: The etcd revision of the backup.}
                 etcdVersion: {type: string, description: The etcd version of the snapshot.}
                 restoreTest:
                   description: The result of the restore test.
                   type: object
                   required: [result]
                   properties:
-                    result: {type: string, description: "Passed, Failed, Untested or Off"}
-                    message: {type: string, description: "Why the test failed or didn't run"}
-                    time: {type: string, format: date-time, description: The time of the test.}
-                    duration: {type: string, description: "How long the restore took, including the download"}
+                    result: {type: string, description: "Passed, Failed, Untested or Off."}
+                    message: {type: string, description: Why the test failed or didn't run.}
+                    time: {type: string, format: date-time, description: When the test ran.}
+                    duration: {type: string, description: "How long the restore took, including the download."}
                     keys: {type: integer, format: int64, description: The number of keys in the restored data.}
-                existingPath: {type: string, description: "The backup that has this name already, if no new one was taken for that reason."}
+                existingPath: {type: string, description: "The path of the existing backup, if this backup failed because its name was already taken."}
                 comparison:
-                  description: The members whose data was compared with that of the source, by ID. Absent with one voter.
+                  description: |-
+                    The result of comparing the backed-up member's data with the other members' data. Unset if the
+                    cluster has only one voting member.
                   type: object
                   properties:
-                    agreeing: {type: array, items: {type: string}, description: Members with the same data.}
-                    differing: {type: array, items: {type: string}, description: Members with other data.}
+                    agreeing: {type: array, items: {type: string}, description: The IDs of the members that had the same data.}
+                    differing: {type: array, items: {type: string}, description: The IDs of the members that had different data.}
                 storeCheck:
-                  description: What the Job found in the store after this backup.
+                  description: The result of the store check that runs after each backup.
                   type: object
                   properties:
-                    error: {type: string, description: Why the store wasn't checked.}
-                    restoreProblem: {type: string, description: Why a restore without path wouldn't take this backup.}
+                    error: {type: string, description: Why the store couldn't be checked.}
+                    restoreProblem: {type: string, description: Why a restore that doesn't specify a path wouldn't select this backup.}
                     earlierClusters:
-                      description: Up to three other clusters with this name that have backups, each with its newest one.
+                      description: |-
+                        Up to three earlier clusters that had the same name and have backups in the store, each with its
+                        newest backup.
                       type: array
                       items:
                         type: object
@@ -125,19 +132,19 @@ spec:
                           path: {type: string}
                           createdAt: {type: string, format: date-time}
                           revision: {type: integer, format: int64}
-                          keys: {type: integer, format: int64, description: The number of keys in its last restore test.}
-                    earlierClusterCount: {type: integer, format: int64, description: How many such clusters there are.}
-                    lost: {type: array, items: {type: string}, description: "Backups that were deleted, changed or archived."}
-                    outdatedTest: {type: string, description: Why the last restore test doesn't count any more.}
-                    otherKeys: {type: integer, format: int64, description: How many backups have none of this one's recipients.}
-                    pruneWarnings: {type: array, items: {type: string}, description: "What the retention left alone, and why."}
-                    expiring: {type: integer, format: int64, description: How many backups the retention has marked for deletion.}
+                          keys: {type: integer, format: int64, description: The number of keys that the last restore test found.}
+                    earlierClusterCount: {type: integer, format: int64, description: The total number of earlier clusters that have backups in the store.}
+                    lost: {type: array, items: {type: string}, description: "Backups that were deleted, modified or archived."}
+                    outdatedTest: {type: string, description: Why the last restore test is no longer valid.}
+                    otherKeys: {type: integer, format: int64, description: The number of backups that aren't encrypted for any of this backup's recipients.}
+                    pruneWarnings: {type: array, items: {type: string}, description: "What pruning skipped, and why."}
+                    expiring: {type: integer, format: int64, description: The number of backups that the retention policy has marked for deletion.}
                     retention:
-                      description: The retention that was applied.
+                      description: The retention policy that was applied.
                       type: object
                       additionalProperties: {type: integer, format: int32}
                 conditions:
-                  description: Complete and Restorable, for kubectl wait.
+                  description: The Complete and Restorable conditions, which you can use with kubectl wait.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

@@ -33,8 +33,9 @@ spec:
       schema:
         openAPIV3Schema:
           description: |-
-            EtcdUser gives an application its own user in etcd, its key prefixes, and the Secret NAME-etcd-user. Deleting
-            it revokes the credentials. The keys stay.
+            EtcdUser gives an application its own etcd user with access to specific key prefixes. The operator writes
+            the credentials to the Secret NAME-etcd-user. Deleting the EtcdUser revokes the credentials but doesn't
+            delete any keys.
           type: object
           required: [spec]
           x-kubernetes-validations:
@@ -48,7 +49,7 @@ spec:
             kind: {type: string}
             metadata: {type: object}
             spec:
-              description: The cluster, how the application logs in, and what it may do.
+              description: The user's cluster, authentication method and permissions.
               type: object
               required: [clusterName]
               x-kubernetes-validations:
@@ -63,7 +64,7 @@ spec:
                   message: "a user with a certificate has no password: set method: Password, or remove the field"
               properties:
                 clusterName:
-                  description: The EtcdCluster in the same namespace. It needs spec.auth.
+                  description: The name of an EtcdCluster in the same namespace. The cluster must have spec.auth set.
                   type: string
                   minLength: 1
                   maxLength: 52
@@ -74,22 +75,23 @@ spec:
                       message: "clusterName can't be changed: create another EtcdUser for the other cluster"
                 method:
                   description: |-
-                    How the application logs in. Clients of etcd's HTTP gateway, such as Patroni and APISIX, need
-                    Password. A change rotates the credentials.
+                    How the application authenticates. Clients that use etcd's HTTP gateway, such as Patroni and APISIX,
+                    need Password. Changing the method rotates the credentials.
                   type: string
                   default: Certificate
                   enum: [Certificate, Password]
                 passwordSecretName:
                   description: |-
-                    A Secret in the same namespace with your own password in the key password. It needs the label
-                    etcd-operator.dev/password-for with the name of this EtcdUser. By default, the password is random.
+                    The name of a Secret in the same namespace that contains your own password under the key "password".
+                    Set the Secret's etcd-operator.dev/password-for label to the name of this EtcdUser. By default, the
+                    operator generates a random password.
                   type: string
                   maxLength: 253
                   x-kubernetes-validations:
                     - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                       message: use the name of a Secret in this namespace, in lower case and without the namespace
                 permissions:
-                  description: The keys that the user may use.
+                  description: The key prefixes that the user may access.
                   type: array
                   maxItems: 64
                   x-kubernetes-list-type: map
@@ -99,7 +101,9 @@ spec:
                     required: [prefix, access]
                     properties:
                       prefix:
-                        description: All keys that begin with this text. End it with a slash, because /a includes /ab.
+                        description: |-
+                          Matches all keys that start with this text. End the prefix with a slash, because /a also
+                          matches /ab.
                         type: string
                         maxLength: 512
                         x-kubernetes-validations:
@@ -110,23 +114,24 @@ spec:
                           - rule: "!self.endsWith('*')"
                             message: "a prefix has no wildcards, and includes all keys below it: use /app/ for /app/*"
                       access:
-                        description: Read includes watches.
+                        description: The level of access. Read also allows watches.
                         type: string
                         enum: [Read, ReadWrite]
                 readAllKeys:
-                  description: Allows reading and watching all keys. permissions can add write access to some.
+                  description: |-
+                    Allows reading and watching all keys. Use permissions to add write access to specific prefixes.
                   type: boolean
                 root:
-                  description: Allows everything, including compaction, snapshots, and changes of members and users.
+                  description: Grants full access, including compaction, snapshots, and changes to members and users.
                   type: boolean
             status:
-              description: The last state that the operator observed.
+              description: The most recently observed state of the user.
               type: object
               properties:
                 observedGeneration: {type: integer, format: int64}
-                secretName: {type: string, description: The Secret with what the application needs to connect.}
-                username: {type: string, description: The etcd user in that Secret.}
-                rotated: {type: string, description: The last value of the annotation etcd-operator.dev/rotate that was carried out.}
+                secretName: {type: string, description: The name of the Secret that contains the endpoint and credentials.}
+                username: {type: string, description: The name of the etcd user in the Secret.}
+                rotated: {type: string, description: The last value of the etcd-operator.dev/rotate annotation for which the credentials were rotated.}
                 warnings:
                   description: Permissions that may allow more than you intend.
                   type: array
@@ -137,7 +142,7 @@ spec:
                       reason: {type: string}
                       message: {type: string}
                 conditions:
-                  description: Ready, for kubectl wait.
+                  description: The Ready condition, which you can use with kubectl wait.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

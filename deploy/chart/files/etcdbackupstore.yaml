@@ -27,8 +27,8 @@ spec:
       schema:
         openAPIV3Schema:
           description: |-
-            EtcdBackupStore is a bucket for the backups of EtcdClusters in its namespace, in AWS S3 or any compatible
-            store.
+            EtcdBackupStore describes a bucket in AWS S3 or an S3-compatible store. EtcdClusters in the same namespace
+            can save their backups to it.
           type: object
           required: [spec]
           properties:
@@ -46,7 +46,7 @@ spec:
                     set either credentialsSecretName for access keys, or serviceAccountName for a cloud identity
               properties:
                 s3:
-                  description: The bucket.
+                  description: The S3 bucket and how to reach it.
                   type: object
                   required: [bucket]
                   x-kubernetes-validations:
@@ -59,14 +59,14 @@ spec:
                         EtcdBackupStore, and set it in spec.backup.storeName
                   properties:
                     bucket:
-                      description: The bucket's name.
+                      description: The name of the bucket, which must already exist.
                       type: string
                       maxLength: 255
                       x-kubernetes-validations:
                         - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]{1,254}$')
                           message: use the bucket's name only, such as backups
                     prefix:
-                      description: The folder in the bucket for this store.
+                      description: The key prefix (folder) under which backups are stored.
                       type: string
                       maxLength: 512
                       x-kubernetes-validations:
@@ -75,7 +75,8 @@ spec:
                             use letters, digits, ".", "_" and "-", with "/" between folders and none at the ends, such
                             as prod/eu
                     endpoint:
-                      description: The URL of a store other than AWS, such as https://s3.example.com.
+                      description: |-
+                        The URL of an S3-compatible store, such as https://s3.example.com. Leave it unset for AWS.
                       type: string
                       maxLength: 512
                       x-kubernetes-validations:
@@ -87,35 +88,37 @@ spec:
                       maxLength: 64
                     forcePathStyle:
                       description: |-
-                        Whether the bucket is part of the URL's path instead of the host name. Defaults to true if
-                        endpoint is set.
+                        Whether to use path-style URLs, which put the bucket in the path instead of the host name.
+                        Defaults to true if endpoint is set.
                       type: boolean
                 credentialsSecretName:
                   description: |-
-                    The Secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, for temporary keys, AWS_SESSION_TOKEN.
+                    The name of a Secret that contains AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, for temporary
+                    credentials, AWS_SESSION_TOKEN.
                   type: string
                   minLength: 1
                   maxLength: 253
                 serviceAccountName:
                   description: |-
-                    The ServiceAccount of backup Pods, for a cloud identity. It needs no permissions in Kubernetes.
+                    The ServiceAccount for backup Pods, if you use a cloud identity instead of access keys. It needs no
+                    Kubernetes permissions.
                   type: string
                   minLength: 1
                   maxLength: 253
                 caSecretName:
-                  description: The Secret with the CA of the store's certificate in ca.crt.
+                  description: The name of a Secret whose ca.crt contains the CA that signed the store's certificate.
                   type: string
                   minLength: 1
                   maxLength: 253
                 encryption:
-                  description: Encryption of the backups. By default they aren't encrypted.
+                  description: Encrypts the backups before they are uploaded. By default, backups aren't encrypted.
                   type: object
                   required: [recipients]
                   properties:
                     recipients:
                       description: |-
-                        Public keys from age-keygen, or SSH keys. Any one of the private keys can decrypt the backups.
-                        Keep them outside the cluster.
+                        Public keys from age-keygen, or SSH public keys. Any one of the matching private keys can
+                        decrypt the backups. Keep the private keys outside the cluster.
                       type: array
                       minItems: 1
                       maxItems: 16

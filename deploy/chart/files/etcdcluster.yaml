@@ -30,8 +30,8 @@ spec:
           statusReplicasPath: .status.replicas
           labelSelectorPath: .status.selector
       additionalPrinterColumns:
-        - {name: Ready, type: string, jsonPath: .status.ready, description: "Voters that serve clients, out of spec.replicas"}
-        - {name: Version, type: string, jsonPath: .status.version, description: The lowest version of all members}
+        - {name: Ready, type: string, jsonPath: .status.ready, description: "Voting members that are serving clients, out of spec.replicas"}
+        - {name: Version, type: string, jsonPath: .status.version, description: The lowest etcd version that any member runs}
         - {name: Leader, type: string, jsonPath: .status.leader, description: The current leader}
         - {name: Phase, type: string, jsonPath: .status.phase, description: The state of the cluster}
         - {name: Plan, type: string, jsonPath: .status.plan.action, description: What the operator is doing}
@@ -43,19 +43,18 @@ spec:
       schema:
         openAPIV3Schema:
           description: |-
-            EtcdCluster is an etcd cluster with its members, their volumes, certificates and Services.
+            EtcdCluster describes an etcd cluster. The operator manages its members, volumes, certificates and Services.
             Only spec.replicas and spec.version are required.
           type: object
           required: [spec]
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: >-
-                a cluster's name becomes the name of Services: use lower case letters, digits and dashes only,
-                beginning with a letter and ending with a letter or digit, such as orders-1
+                the cluster's name is used for Services: use lower case letters, digits and dashes only, beginning with
+                a letter and ending with a letter or digit, such as orders-1
             - rule: size(self.metadata.name) <= 52
               message: >-
-                a cluster's name may have at most 52 characters, because the names of members include it: use a
-                shorter one
+                a cluster's name may have at most 52 characters, because member names include it: use a shorter one
             - rule: >-
                 !has(oldSelf.status) || !has(oldSelf.status.largestVolume) || !isQuantity(string(self.spec.storage.size)) ||
                 !isQuantity(string(oldSelf.spec.storage.size)) ||
@@ -63,8 +62,8 @@ spec:
                 quantity(string(self.spec.storage.size)).compareTo(quantity(oldSelf.status.largestVolume)) >= 0
               fieldPath: .spec.storage.size
               message: >-
-                volumes can't shrink: use the previous size or a larger one (status.largestVolume has the size of the
-                largest one)
+                volumes can't shrink: use the previous size or a larger one (see status.largestVolume for the size of
+                the largest volume)
             - rule: >-
                 !has(oldSelf.status) || has(oldSelf.status.largestVolume) || !has(oldSelf.status.storage) ||
                 !isQuantity(string(self.spec.storage.size)) || !isQuantity(string(oldSelf.spec.storage.size)) ||
@@ -72,8 +71,8 @@ spec:
                 quantity(string(self.spec.storage.size)).compareTo(quantity(oldSelf.status.storage)) >= 0
               fieldPath: .spec.storage.size
               message: >-
-                volumes can't shrink: use the previous size or a larger one (status.storage has the size of the
-                largest one)
+                volumes can't shrink: use the previous size or a larger one (see status.storage for the size of the
+                largest volume)
             - rule: >-
                 !has(oldSelf.status) || !has(oldSelf.status.clusterID) ||
                 has(self.status) && (has(self.status.clusterID) ? self.status.clusterID == oldSelf.status.clusterID :
@@ -86,7 +85,7 @@ spec:
             kind: {type: string}
             metadata: {type: object}
             spec:
-              description: The desired state.
+              description: The desired state of the cluster.
               type: object
               required: [replicas, version]
               # Rules about several fields are here instead of at their object. There, they would see the object's default {}
@@ -107,7 +106,9 @@ spec:
                     extraNames
                 - rule: "!has(self.tls.serverSecretName) || !has(self.tls.extraNames)"
                   fieldPath: .tls.extraNames
-                  message: members serve the certificate of serverSecretName, so add the names there, and remove extraNames
+                  message: >-
+                    members serve the certificate from serverSecretName, so add the names to that certificate, and
+                    remove extraNames
                 - rule: "!has(self.auth) || self.tls.client == 'Mutual'"
                   fieldPath: .auth
                   message: >-
@@ -118,12 +119,12 @@ spec:
                     !self.version.matches('^3\\.(5\\.([12]?[0-9]|3[0-2])|6\\.([0-9]|1[0-3])|7\\.0)$')
                   fieldPath: .auth.enabled
                   message: >-
-                    with this version of etcd, clients can get around their permissions: use 3.5.37, 3.6.18, 3.7.5 or a
-                    newer release, or set allowUnsafeVersion: true
+                    in this etcd version, clients can bypass their permissions: use 3.5.37, 3.6.18, 3.7.5 or a newer
+                    release, or set allowUnsafeVersion: true
                 - rule: "!has(self.service) || self.service.type == 'ClusterIP' || self.tls.client == 'Mutual'"
                   fieldPath: .service.type
                   message: >-
-                    without client certificates, everyone who reaches the address could read and write: use type:
+                    without client certificates, anyone who can reach the address could read and write: use type:
                     ClusterIP, or a cluster with tls.client: Mutual
                 - rule: >-
                     !has(self.service) || !has(self.service.loadBalancerSourceRanges) ||
@@ -141,8 +142,7 @@ spec:
                     !isQuantity(string(self.storage.size)) || string(self.etcd.quota) != 'auto' ||
                     !quantity(string(self.storage.size)).isLessThan(quantity('32Mi'))
                   fieldPath: .storage.size
-                  message: >-
-                    this is less than etcd needs for its log and the smallest database: use 1Gi or more
+                  message: "this is less than etcd needs for its WAL and the smallest database: use 1Gi or more"
                 - rule: >-
                     !has(self.resources.limits) || !has(self.resources.limits.memory) ||
                     !isQuantity(string(self.resources.limits.memory)) || !isQuantity(string(self.resources.requests.memory)) ||
@@ -164,17 +164,22 @@ spec:
                     !has(self.storage.className) || !has(self.storage.storageClassName) ||
                     self.storage.className == self.storage.storageClassName
                   fieldPath: .storage.className
-                  message: "this is the deprecated name of storage.storageClassName, which has another value: remove it"
+                  message: >-
+                    this is the deprecated name of storage.storageClassName, which is set to a different value: remove
+                    it
                 - rule: >-
                     !has(self.etcd.heartbeatMs) || !has(self.etcd.heartbeatIntervalMs) ||
                     self.etcd.heartbeatMs == self.etcd.heartbeatIntervalMs
                   fieldPath: .etcd.heartbeatMs
-                  message: "this is the deprecated name of etcd.heartbeatIntervalMs, which has another value: remove it"
+                  message: >-
+                    this is the deprecated name of etcd.heartbeatIntervalMs, which is set to a different value: remove
+                    it
                 - rule: >-
                     !has(self.etcd.electionMs) || !has(self.etcd.electionTimeoutMs) ||
                     self.etcd.electionMs == self.etcd.electionTimeoutMs
                   fieldPath: .etcd.electionMs
-                  message: "this is the deprecated name of etcd.electionTimeoutMs, which has another value: remove it"
+                  message: >-
+                    this is the deprecated name of etcd.electionTimeoutMs, which is set to a different value: remove it
                 - rule: >-
                     self.etcd.autoCompaction.mode != 'Periodic' || !has(self.etcd.autoCompaction.retention) ||
                     self.etcd.autoCompaction.retention.matches('^([0-9]+h)?([0-9]+m)?([0-9]+s)?$') &&
@@ -190,7 +195,7 @@ spec:
                     !has(self.image.tag) || self.image.tag.find('3\\.[0-9]+\\.[0-9]+') in ['', self.version] ||
                     !self.image.tag.matches('^([a-z-]*)3\\.[0-9]+\\.[0-9]+')
                   fieldPath: .image.tag
-                  message: "this tag names another etcd than spec.version: change both together"
+                  message: "the etcd version in this tag differs from spec.version: change both together"
                 - rule: >-
                     self.version == oldSelf.version ||
                     (has(self.image.digest) ? !has(oldSelf.image.digest) || self.image.digest != oldSelf.image.digest :
@@ -310,8 +315,8 @@ spec:
               properties:
                 replicas:
                   description: |-
-                    The number of voting members. With 0 the cluster hibernates: all members stop, and their volumes are
-                    kept.
+                    The number of voting members: 1, 3, 5 or 7. Set it to 0 to hibernate the cluster, which stops all
+                    members and keeps their volumes.
                   type: integer
                   format: int32
                   x-kubernetes-validations:
@@ -321,7 +326,9 @@ spec:
                         fault tolerance, and more than seven members slow down writes; 3 members tolerate the loss of
                         one, 5 the loss of two
                 version:
-                  description: The full version of etcd. By default, the image tag is "v" and this version.
+                  description: |-
+                    The etcd version to run, without a leading "v", such as 3.6.18. Changing it restarts the members one
+                    at a time.
                   type: string
                   maxLength: 16
                   x-kubernetes-validations:
@@ -338,12 +345,12 @@ spec:
                         etcd 3.5.0 to 3.5.10 lacks health checks for Kubernetes and has known bugs that lose data: use a
                         newer version, such as 3.5.37
                 image:
-                  description: The image of etcd.
+                  description: The etcd container image.
                   type: object
                   default: {}
                   properties:
                     repository:
-                      description: The image without its tag and digest.
+                      description: The image repository, without a tag or digest.
                       type: string
                       default: gcr.io/etcd-development/etcd
                       maxLength: 255
@@ -359,26 +366,30 @@ spec:
                             this is not the name of an image repository: use the form registry/path in lower case,
                             without scheme, such as gcr.io/etcd-development/etcd
                     tag:
-                      description: The tag of an image with the etcd of spec.version. Defaults to "v" and spec.version.
+                      description: |-
+                        The image tag. The image must contain the etcd version in spec.version. Defaults to spec.version
+                        with a leading "v".
                       type: string
                       maxLength: 128
                       x-kubernetes-validations:
                         - rule: self.matches('^[A-Za-z0-9_][A-Za-z0-9_.-]*$')
                           message: use only the tag, such as v3.6.18-hardened; a digest belongs in image.digest
                     digest:
-                      description: The digest of an image with the etcd of spec.version. Nodes then ignore the tag.
+                      description: |-
+                        The image digest, which takes precedence over the tag. The image must contain the etcd version
+                        in spec.version.
                       type: string
                       maxLength: 135
                       x-kubernetes-validations:
                         - rule: self.matches('^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$')
                           message: use "sha256:" and 64 hexadecimal digits in lower case, without "@"
                     pullPolicy:
-                      description: When the node pulls the image.
+                      description: The image pull policy.
                       type: string
                       default: IfNotPresent
                       enum: [Always, IfNotPresent, Never]
                     pullSecrets:
-                      description: Secrets of this namespace with the registry's credentials.
+                      description: Secrets in the same namespace that contain registry credentials.
                       type: array
                       maxItems: 16
                       x-kubernetes-list-type: map
@@ -389,14 +400,14 @@ spec:
                         properties:
                           name: {type: string, minLength: 1, maxLength: 253}
                 storage:
-                  description: The volume of each member.
+                  description: The persistent volume that each member gets.
                   type: object
                   default: {}
                   properties:
                     size:
                       description: |-
-                        The size of the volume, preferably 1Gi or more. It can be increased. Twice the quota plus
-                        512Mi leaves space for logs and snapshots.
+                        The size of each member's volume, preferably 1Gi or more. You can increase it later. Twice the
+                        quota plus 512Mi leaves enough space for the WAL and snapshots.
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                       default: 8Gi
@@ -405,31 +416,31 @@ spec:
                           message: use a size in bytes as a Kubernetes quantity, such as 8Gi
                     storageClassName:
                       description: |-
-                        The StorageClass of the volume. Defaults to the default StorageClass. With resize: Replace,
-                        members with a volume of another class are replaced one at a time.
+                        The StorageClass for new volumes. If unset, the default StorageClass is used. With resize:
+                        Replace, changing it replaces the members one at a time.
                       type: string
                       minLength: 1
                       maxLength: 253
                     resize:
                       description: |-
-                        How volumes are changed. With Expand, Kubernetes expands them if their StorageClass allows it.
-                        With Replace, members whose volume can't be expanded are also replaced, one at a time, by
-                        members with a new volume.
+                        How changes are applied to existing volumes. With Expand, Kubernetes expands a volume if its
+                        StorageClass allows it. With Replace, the operator also replaces members whose volumes can't be
+                        expanded or have a different StorageClass, one member at a time.
                       type: string
                       default: Expand
                       enum: [Expand, Replace]
                     whenDeleted:
                       description: |-
-                        What happens to the volumes if the EtcdCluster is deleted. Retain has no effect while the
-                        deprecated onDelete is Delete.
+                        What happens to the volumes when the EtcdCluster is deleted. Retain has no effect while the
+                        deprecated onDelete field is set to Delete.
                       type: string
                       default: Retain
                       enum: [Retain, Delete]
                     whenScaled:
                       description: |-
-                        What happens to the volume of a member that is removed because of fewer replicas, or replaced.
-                        No member uses it again. With Delete, the volume of a healthy member is still kept unless the
-                        remaining members were shown to have the same data.
+                        What happens to a member's volume when the member is replaced or removed by a scale-down. The
+                        volume is never reused. Even with Delete, the operator keeps a healthy member's volume unless it
+                        has verified that the remaining members have the same data.
                       type: string
                       default: Delete
                       enum: [Retain, Delete]
@@ -448,13 +459,14 @@ spec:
                       enum: [Retain, Delete]
                 resources:
                   description: |-
-                    Resources of the etcd container. There are no limits by default: a CPU limit delays heartbeats and
-                    causes elections, and a memory limit kills all members of a growing database at the same time.
+                    CPU and memory for the etcd container. There are no limits by default: CPU throttling delays
+                    heartbeats and triggers elections, and a growing database would hit a memory limit on all members at
+                    the same time.
                   type: object
                   default: {}
                   properties:
                     requests:
-                      description: The resources reserved on the node.
+                      description: The CPU and memory reserved for each member.
                       type: object
                       default: {}
                       properties:
@@ -478,7 +490,7 @@ spec:
                             - rule: isQuantity(string(self)) && !quantity(string(self)).isLessThan(quantity('0'))
                               message: use bytes as a Kubernetes quantity, such as 2Gi
                     limits:
-                      description: The maximum that the container may use.
+                      description: The maximum CPU and memory that each member may use.
                       type: object
                       properties:
                         cpu:
@@ -497,12 +509,12 @@ spec:
                             - rule: isQuantity(string(self)) && quantity(string(self)).isGreaterThan(quantity('0'))
                               message: use bytes as a Kubernetes quantity, such as 2Gi
                 pod:
-                  description: Additional settings for the Pods.
+                  description: Scheduling, metadata and security settings for the Pods.
                   type: object
                   default: {}
                   properties:
                     labels:
-                      description: Additional labels of the Pods.
+                      description: Extra labels for the member Pods.
                       type: object
                       maxProperties: 64
                       additionalProperties: {type: string, maxLength: 63}
@@ -521,7 +533,7 @@ spec:
                             a value is at most 63 letters, digits, "-", "_" and ".", and begins and ends with a letter
                             or digit: use a value such as storage-team
                     annotations:
-                      description: Additional annotations of the Pods.
+                      description: Extra annotations for the member Pods.
                       type: object
                       maxProperties: 64
                       additionalProperties: {type: string, maxLength: 16384}
@@ -543,9 +555,10 @@ spec:
                       maxLength: 253
                     securityContext:
                       description: |-
-                        As in a Pod, for members, backups and restores. Each field replaces its default: user, group and
-                        fsGroup 65532, runAsNonRoot, and the runtime's seccomp profile. If the namespace rejects 65532
-                        and assigns IDs, as on OpenShift, the operator leaves them to it.
+                        The security context for member, backup and restore Pods. Each field that you set overrides the
+                        corresponding default. The defaults are runAsNonRoot, the RuntimeDefault seccomp profile, and
+                        65532 as user, group and fsGroup. If the namespace rejects 65532 and assigns its own IDs, as on
+                        OpenShift, the operator leaves the IDs unset.
                       type: object
                       x-kubernetes-validations:
                         - rule: "!has(self.runAsUser) || self.runAsUser != 0 || has(self.runAsNonRoot) && !self.runAsNonRoot"
@@ -581,7 +594,7 @@ spec:
                               name: {type: string, maxLength: 253}
                               value: {type: string, maxLength: 253}
                     tolerations:
-                      description: Taints of nodes that the Pods tolerate, as in a Pod.
+                      description: Tolerations, in the same format as in a Pod spec.
                       type: array
                       maxItems: 32
                       items:
@@ -594,8 +607,8 @@ spec:
                           tolerationSeconds: {type: integer, format: int64}
                     topologySpreadConstraints:
                       description: |-
-                        How members are spread, as in a Pod. By default, they are spread over zones if possible. An
-                        empty list disables that.
+                        Topology spread constraints, in the same format as in a Pod spec. By default, members are spread
+                        across zones where possible. An empty list disables the default.
                       type: array
                       maxItems: 8
                       items:
@@ -634,8 +647,8 @@ spec:
                           nodeTaintsPolicy: {type: string, enum: [Honor, Ignore]}
                     affinity:
                       description: |-
-                        Affinity as in a Pod. By default, members prefer nodes without another member of the cluster. An
-                        empty object disables that.
+                        Affinity rules, in the same format as in a Pod spec. By default, members prefer to run on
+                        separate nodes. An empty object disables the default.
                       type: object
                       properties:
                         nodeAffinity:
@@ -701,15 +714,15 @@ spec:
                                   podAffinityTerm: *podAffinityTerm
                         podAntiAffinity: *podAffinity
                 etcd:
-                  description: Settings of etcd.
+                  description: Settings for etcd itself. Changing them restarts the members one at a time.
                   type: object
                   default: {}
                   properties:
                     quota:
                       description: |-
-                        The database size at which etcd stops accepting writes. With auto, it is half of the volume
-                        after a reserve for the log, but no more than 8Gi or half of the memory limit.
-                        status.defaultedSettings has the result.
+                        The database size at which etcd stops accepting writes. With auto, the operator reserves space
+                        for the WAL and uses half of the remaining volume, up to 8Gi or half of the memory limit,
+                        whichever is lower. status.defaultedSettings shows the result.
                       x-kubernetes-int-or-string: true
                       maxLength: 32
                       default: auto
@@ -719,40 +732,41 @@ spec:
                             !quantity(string(self)).isLessThan(quantity('16Mi'))
                           message: use auto, or at least 16Mi, in bytes as a Kubernetes quantity, such as 2Gi
                     autoCompaction:
-                      description: How much history of keys etcd keeps.
+                      description: How much key history etcd keeps.
                       type: object
                       default: {}
                       properties:
                         mode:
-                          description: Whether the history is limited by time or by revisions.
+                          description: |-
+                            Whether history is limited by age (Periodic) or by the number of revisions (Revision).
                           type: string
                           default: Periodic
                           enum: [Periodic, Revision]
                         retention:
                           description: |-
-                            A duration in mode Periodic (default 1h), a number of revisions in mode Revision (default
-                            "10000").
+                            How much history to keep: a duration in Periodic mode (default 1h), or a number of revisions
+                            in Revision mode (default "10000").
                           type: string
                           maxLength: 20
                     snapshotCount:
                       description: |-
                         The number of transactions after which etcd writes a snapshot to disk. The default depends on
-                        the volume and is in status.defaultedSettings.
+                        the volume size, and status.defaultedSettings shows it.
                       type: integer
                       format: int64
                       minimum: 100
                       maximum: 10000000
                     heartbeatIntervalMs:
                       description: |-
-                        The heartbeat interval of the leader in milliseconds, about the longest round trip time between
-                        members. Defaults to 100.
+                        The leader's heartbeat interval in milliseconds. Set it to roughly the longest round-trip time
+                        between members. Defaults to 100.
                       type: integer
                       format: int32
                       minimum: 10
                       maximum: 10000
                     electionTimeoutMs:
                       description: |-
-                        The time without a heartbeat after which a member starts an election, in milliseconds. Defaults
+                        How long a member waits for a heartbeat before it starts an election, in milliseconds. Defaults
                         to 1000.
                       type: integer
                       format: int32
@@ -772,8 +786,8 @@ spec:
                       maximum: 50000
                     extraArgs:
                       description: |-
-                        Additional flags of etcd without dashes, such as max-request-bytes: "3145728". Flags that the
-                        operator sets are rejected.
+                        Extra etcd flags without their leading dashes, such as max-request-bytes: "3145728". Flags that
+                        the operator manages are rejected.
                       type: object
                       maxProperties: 64
                       additionalProperties: {type: string, maxLength: 1024}
@@ -816,40 +830,46 @@ spec:
                             + ': etcd logs to standard error, where kubectl logs and the operator read it; remove it'
                           message: etcd logs to standard error, where kubectl logs and the operator read it
                 tls:
-                  description: Which connections are encrypted. The operator issues the certificates.
+                  description: |-
+                    TLS settings for client and peer connections. By default, the operator issues all certificates.
                   type: object
                   default: {}
                   properties:
                     client:
                       description: |-
-                        Encryption between applications and etcd. With Mutual, clients need a certificate. With Server,
-                        only etcd has one. Disabled is plain text, and so is "Off" in quotes.
+                        The TLS mode between applications and etcd. Mutual requires client certificates. Server encrypts
+                        connections but requires no client certificate. Disabled (or "Off", in quotes) means plaintext.
+                        The mode can't be changed later.
                       type: string
                       default: Mutual
                       enum: [Mutual, Server, Disabled, "Off"]
                     peer:
                       description: |-
-                        Encryption between members. Disabled is plain text without authentication, and so is "Off" in
-                        quotes.
+                        The TLS mode between members. Disabled (or "Off", in quotes) means plaintext without
+                        authentication. The mode can't be changed later.
                       type: string
                       default: Mutual
                       enum: [Mutual, Disabled, "Off"]
                     clientCASecretName:
                       description: |-
-                        A Secret of type kubernetes.io/tls with a CA for this cluster alone, which signs server and client
-                        certificates. The default is a generated CA. Another key starts a rotation.
+                        The name of a kubernetes.io/tls Secret that contains your own CA for signing server and client
+                        certificates. Don't share this CA with another cluster. By default, the operator generates a CA.
+                        Changing the CA's key triggers a rotation.
                       type: string
                       maxLength: 253
                       pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
                     serverSecretName:
                       description: |-
-                        A Secret of type kubernetes.io/tls with the certificate that all members serve to clients. It must
-                        name NAME.NAMESPACE.svc, and ca.crt must have its root. Another root starts a rotation.
+                        The name of a kubernetes.io/tls Secret that contains the certificate that all members present to
+                        clients. The certificate must be valid for NAME.NAMESPACE.svc, and ca.crt must contain its root
+                        CA. Changing the root CA triggers a rotation.
                       type: string
                       maxLength: 253
                       pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
                     extraNames:
-                      description: Additional DNS names and IP addresses in the server certificates. No member restarts.
+                      description: |-
+                        Extra DNS names and IP addresses for the server certificates. Changing them doesn't restart
+                        members.
                       type: array
                       maxItems: 32
                       x-kubernetes-list-type: set
@@ -865,23 +885,27 @@ spec:
                               or a port
                 auth:
                   description: |-
-                    etcd's authentication, and with it the EtcdUsers of this cluster. Removing this field doesn't disable
+                    Settings for etcd's authentication. EtcdUsers require this field. Removing it doesn't disable
                     authentication.
                   type: object
                   required: [enabled]
                   properties:
                     enabled:
                       description: |-
-                        Whether etcd enforces permissions. With false, EtcdUsers get their Secrets, but every client may
-                        do everything.
+                        Whether etcd enforces permissions. If false, EtcdUsers still get their Secrets, but every client
+                        has full access.
                       type: boolean
                     defaultClient:
-                      description: What the certificate in the Secret NAME-client may do. Root is everything, None nothing.
+                      description: |-
+                        The permissions of the certificate in the NAME-client Secret. Root grants full access, and None
+                        grants no access.
                       type: string
                       default: Root
                       enum: [Root, None]
                 service:
-                  description: How the client Service is exposed. Without this field, your own edits of the Service stay.
+                  description: |-
+                    How the client Service is exposed. If this field is unset, the operator preserves your manual
+                    changes to the Service.
                   type: object
                   x-kubernetes-validations:
                     - rule: "!has(self.loadBalancerClass) || self.type == 'LoadBalancer'"
@@ -892,20 +916,21 @@ spec:
                       message: "a ClusterIP Service has no node port: set type: NodePort or LoadBalancer, or remove it"
                   properties:
                     type:
-                      description: The type of the Service. A load balancer must pass TCP through, without ending TLS.
+                      description: The Service type. A load balancer must pass TCP through without terminating TLS.
                       type: string
                       default: ClusterIP
                       enum: [ClusterIP, NodePort, LoadBalancer]
                     annotations:
-                      description: Annotations of the Service, such as those that configure a load balancer.
+                      description: Annotations for the Service, for example to configure a load balancer.
                       type: object
                       maxProperties: 64
                       additionalProperties: {type: string}
                       x-kubernetes-validations:
                         - rule: self.all(k, !k.startsWith('etcd-operator.dev/'))
-                          message: "keys that begin with etcd-operator.dev/ are the operator's: use another key"
+                          message: >-
+                            keys that begin with etcd-operator.dev/ are reserved for the operator: use another key
                     labels:
-                      description: Labels of the Service, in addition to the operator's own.
+                      description: Extra labels for the Service.
                       type: object
                       maxProperties: 64
                       additionalProperties:
@@ -915,7 +940,7 @@ spec:
                           - rule: self.matches('^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                             message: >-
                               use letters, digits, "-", "_" and "." in a label's value, with a letter or digit at each
-                              end. Other text fits into annotations
+                              end. Put any other text in an annotation
                       x-kubernetes-validations:
                         - rule: >-
                             self.all(k, k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
@@ -925,17 +950,17 @@ spec:
                             !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/managed-by']))
                           message: >-
                             app.kubernetes.io/name, app.kubernetes.io/managed-by and keys that begin with
-                            etcd-operator.dev/ are the operator's: use another key
+                            etcd-operator.dev/ are reserved for the operator: use another key
                         - rule: >-
                             self.all(k, !(k in ['app.kubernetes.io/instance', 'applyset.kubernetes.io/part-of',
                             'kapp.k14s.io/app', 'objectset.rio.cattle.io/hash']))
                           message: >-
-                            deployment tools take objects with app.kubernetes.io/instance or their other tracking labels
-                            for their own, and may delete them: use another key
+                            deployment tools assume that they own objects with app.kubernetes.io/instance or another
+                            tracking label, and may delete them: use another key
                     loadBalancerClass:
                       description: |-
-                        The controller that provides the load balancer, such as service.k8s.aws/nlb. Kubernetes can't change
-                        it while the Service is a load balancer.
+                        The load balancer implementation, such as service.k8s.aws/nlb. Kubernetes doesn't allow changing
+                        it while the Service is of type LoadBalancer.
                       type: string
                       maxLength: 317
                       x-kubernetes-validations:
@@ -950,7 +975,9 @@ spec:
                         - rule: self >= 1 && self <= 65535
                           message: use a port in the range for node ports, usually 30000 to 32767, or remove the field
                     loadBalancerSourceRanges:
-                      description: The networks that the load balancer admits. The default is all.
+                      description: |-
+                        The CIDR ranges that may connect through the load balancer. By default, all addresses may
+                        connect.
                       type: array
                       maxItems: 64
                       items: &cidr
@@ -958,15 +985,17 @@ spec:
                         maxLength: 49
                         x-kubernetes-validations:
                           - rule: self.matches('^([0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9a-fA-F.]*:[0-9a-fA-F:.]+)/[0-9]{1,3}$')
-                            message: use a network with its length, such as 192.0.2.0/24, or 192.0.2.7/32 for one address
+                            message: use CIDR notation, such as 192.0.2.0/24, or 192.0.2.7/32 for one address
                 networkPolicy:
                   description: |-
-                    Creates NetworkPolicies that admit only what the cluster needs, and the peers below. They also work in
-                    a namespace that denies everything by default.
+                    If set, the operator creates NetworkPolicies that allow only the traffic that the cluster needs and
+                    the sources listed in clients and metrics. The policies also work in a default-deny namespace.
                   type: object
                   properties:
                     clients:
-                      description: 'Who may connect to the client port. "podSelector: {}" is every Pod of this namespace.'
+                      description: |-
+                        The sources that may connect to the client port. "podSelector: {}" selects all Pods in this
+                        namespace.
                       type: array
                       maxItems: 32
                       items: &peer
@@ -998,7 +1027,7 @@ spec:
                               cidr: *cidr
                               except: {type: array, maxItems: 32, items: *cidr}
                     metrics:
-                      description: Who may connect to the metrics port, such as Prometheus.
+                      description: The sources that may connect to the metrics port, such as Prometheus.
                       type: array
                       maxItems: 32
                       items: *peer
@@ -1009,8 +1038,9 @@ spec:
                   properties:
                     replaceAfter:
                       description: |-
-                        How long a node may be unavailable before its member is replaced on another one. The default is
-                        longer than a reboot. A member whose data is lost is replaced immediately.
+                        How long a node may be unavailable before the operator replaces its member on another node.
+                        Choose a value that is longer than a reboot. A member that has lost its data is replaced
+                        immediately.
                       type: string
                       default: 5m
                       maxLength: 20
@@ -1019,12 +1049,14 @@ spec:
                           message: use hours, minutes and seconds, such as 5m or 1h30m
                 maintenance:
                   description: |-
-                    Lets the operator defragment members, repair a full database, and replace a member with damaged data.
-                    {} enables all of that. Without it, the operator only warns.
+                    Allows the operator to defragment members, repair a full database and replace members with corrupt
+                    data. Set it to {} to enable all three. If it is unset, the operator only reports these problems.
                   type: object
                   properties:
                     window:
-                      description: When routine defragmentation and the daily comparison may begin. The default is any time.
+                      description: |-
+                        When routine defragmentation and the daily hash comparison may start. By default, they may start
+                        at any time.
                       type: object
                       required: [schedule, duration]
                       properties:
@@ -1038,57 +1070,59 @@ spec:
                                 use the five cron fields minute, hour, day of month, month and day of week, such as "0 2
                                 * * *" for 2:00 every day, or one of @hourly, @daily, @weekly and @monthly
                         duration:
-                          description: How long it stays open.
+                          description: How long the window stays open, such as 3h.
                           type: string
                           maxLength: 20
                           x-kubernetes-validations:
                             - rule: self.matches('^([0-9]{1,4}h)?([0-9]{1,4}m)?$') && self.matches('[1-9]')
                               message: use hours and minutes, such as 3h or 1h30m
                         timeZone:
-                          description: The time zone of the schedule, as an IANA name.
+                          description: The IANA time zone of the schedule, such as Europe/Berlin.
                           type: string
                           default: Etc/UTC
                           minLength: 1
                           maxLength: 64
                     defragAbovePercent:
-                      description: A member is defragmented if more than this share of its file, and 100Mi, has been free for a day.
+                      description: |-
+                        The operator defragments a member once more than this percentage of its database file, and more
+                        than 100Mi, has been unused for a day.
                       type: integer
                       default: 50
                       minimum: 1
                       maximum: 100
                     compactOnNoSpace:
                       description: |-
-                        Whether the operator drops all old revisions when the database is full. Set it to false if an
-                        application reads them.
+                        Whether the operator compacts all history when the database is full. Set it to false if an
+                        application reads old revisions.
                       type: boolean
                       default: true
                     replaceCorrupt:
-                      description: Whether the operator replaces a member whose data differs from that of a quorum.
+                      description: Whether the operator replaces a member whose data differs from the majority's data.
                       type: boolean
                       default: true
                 backup:
                   description: |-
-                    Where and when the cluster is backed up. Without it there are no backups, which the condition
-                    BackupHealthy reports.
+                    Where and when the cluster is backed up. If this field is unset, no backups are taken, and the
+                    BackupHealthy condition is False.
                   type: object
                   required: [storeName]
                   x-kubernetes-validations:
                     - rule: '!has(self.retention) || self.retention.size() > 0 && self.retention.exists(k, self.retention[k] > 0)'
                       fieldPath: .retention
                       message: >-
-                        this keeps no backup: set how many to keep, such as {last 3, hourly 24, daily 7}, or leave
-                        retention out to keep all
+                        this retention would keep no backups: set how many to keep, such as {last: 3, hourly: 24, daily:
+                        7}, or leave retention out to keep all
                   properties:
                     storeName:
-                      description: The EtcdBackupStore, in the cluster's own namespace.
+                      description: The name of an EtcdBackupStore in the same namespace.
                       type: string
                       minLength: 1
                       maxLength: 253
                     schedule:
                       description: |-
-                        When backups are taken: five cron fields, @hourly, @daily, @weekly or @monthly. Without it, only
-                        backups that users request are taken. Starts are spread over up to ten minutes, or a tenth of
-                        the interval if that is shorter.
+                        When backups are taken: five cron fields, @hourly, @daily, @weekly or @monthly. Without a
+                        schedule, backups are only taken on request. To spread the load, a backup may start up to ten
+                        minutes late, or a tenth of the interval if that is shorter.
                       type: string
                       maxLength: 200
                       x-kubernetes-validations:
@@ -1097,20 +1131,21 @@ spec:
                             use the five cron fields minute, hour, day of month, month and day of week, such as "0 * *
                             * *" for every hour, or one of @hourly, @daily, @weekly and @monthly
                     timeZone:
-                      description: The time zone of the schedule, as an IANA name.
+                      description: The IANA time zone of the schedule, such as Europe/Berlin.
                       type: string
                       default: Etc/UTC
                       minLength: 1
                       maxLength: 64
                     suspend:
-                      description: If true, no scheduled backup starts.
+                      description: If true, the operator doesn't start scheduled backups.
                       type: boolean
                       default: false
                     retention:
                       description: |-
-                        How many scheduled backups are kept: the `last` ones, and the newest of each of the given number
-                        of hours, days, weeks and months. All are kept by default. The newest backup and the newest
-                        tested one are never deleted.
+                        How many scheduled backups to keep. For example, {last: 3, daily: 7} keeps the three newest
+                        backups, and one backup per day for seven days. The keys are last, hourly, daily, weekly and
+                        monthly. By default, all backups are kept. The newest backup and the newest tested backup are
+                        never deleted.
                       type: object
                       maxProperties: 5
                       additionalProperties: {type: integer, format: int32, minimum: 0, maximum: 10000}
@@ -1119,21 +1154,23 @@ spec:
                           message: use last, hourly, daily, weekly or monthly
                     dismissedClusters:
                       description: |-
-                        The UIDs of earlier clusters with this name whose backups a restore without path passes over.
-                        The backups stay in the store. The operator takes a backup, which records this permanently.
+                        The UIDs of earlier clusters that had the same name. A restore that doesn't specify a path
+                        ignores their backups, which stay in the store. The operator takes a new backup to record this
+                        decision permanently.
                       type: array
                       maxItems: 64
                       x-kubernetes-list-type: set
                       items: {type: string, minLength: 1, maxLength: 253}
                     restoreTest:
                       description: |-
-                        Which scheduled backups are tested by restoring them: all, the first of each day (in UTC), or
-                        none.
+                        Which scheduled backups are tested by restoring them: all of them (Always), the first of each
+                        UTC day (Daily), or none (Never).
                       type: string
                       default: Daily
                       enum: [Always, Daily, Never]
                     beforeUpgrade:
-                      description: Whether a new backup is taken and tested before an upgrade to a new minor version.
+                      description: |-
+                        Whether the operator takes and tests a backup before it upgrades etcd to a new minor version.
                       type: boolean
                       default: true
                     timeout:
@@ -1146,13 +1183,13 @@ spec:
                           message: use hours, minutes and seconds, such as 30m or 1h30m
                     storageClassName:
                       description: |-
-                        The StorageClass of the volume for the restore test, which needs up to three times etcd's quota.
-                        By default, the test uses the node's disk.
+                        The StorageClass of a temporary volume for the restore test, which needs up to three times
+                        etcd's quota. By default, the test uses the node's disk.
                       type: string
                       minLength: 1
                       maxLength: 253
                     resources:
-                      description: Resources of each container in the Pod of a backup.
+                      description: CPU and memory for each container in a backup Pod.
                       type: object
                       default: {}
                       properties:
@@ -1163,25 +1200,25 @@ spec:
                         limits: *backupResources
                 bootstrap:
                   description: |-
-                    How the cluster starts: empty by default, or from a backup. It is only used until etcd has started, and may
-                    be removed afterwards.
+                    How the cluster gets its initial data. By default, it starts empty. This field has no effect after
+                    etcd has started, and you can then remove it.
                   type: object
                   properties:
                     restore:
-                      description: The backup with which the cluster starts.
+                      description: Starts the cluster from a backup.
                       type: object
                       required: [storeName]
                       properties:
                         storeName:
-                          description: The EtcdBackupStore, in the cluster's own namespace.
+                          description: The name of an EtcdBackupStore in the same namespace.
                           type: string
                           minLength: 1
                           maxLength: 253
                         path:
                           description: |-
-                            The backup as a path in the store. NAMESPACE/NAME means the newest good backup of that cluster, and
-                            NAMESPACE/NAME/UID/BACKUP exactly that one. It can also be a snapshot file of etcdctl or k3s.
-                            Defaults to the backups of a cluster with this name and namespace.
+                            The backup's path in the store. NAMESPACE/NAME selects that cluster's newest usable backup,
+                            and NAMESPACE/NAME/UID/BACKUP selects a specific backup. The path can also point to a
+                            snapshot file from etcdctl or k3s. Defaults to this cluster's own NAMESPACE/NAME.
                           type: string
                           maxLength: 1024
                           x-kubernetes-validations:
@@ -1191,76 +1228,81 @@ spec:
                                 the status.path of an EtcdBackup
                         identitySecretName:
                           description: |-
-                            The Secret with the private key of an encrypted backup in identity.txt, as age-keygen writes it.
-                            Delete the Secret after the restore.
+                            The name of a Secret that contains the private key for an encrypted backup. Store the output
+                            of age-keygen under the key identity.txt. Delete the Secret after the restore.
                           type: string
                           minLength: 1
                           maxLength: 253
                         skipHashCheck:
                           description: |-
-                            Whether to restore a file that doesn't end with etcd's hash, such as a copy of member/snap/db. It may
-                            lack the newest writes, and changed values can't be detected. A hash that is there is always checked.
+                            Allows restoring a file that has no etcd integrity hash, such as a copy of member/snap/db.
+                            Such a file may lack the most recent writes, and corrupt values can't be detected. If the
+                            file does have a hash, the hash is always verified.
                           type: boolean
                         ifMissing:
                           description: |-
-                            What happens if the store has no backup at this path. With Fail, the cluster waits for one. With
-                            StartEmpty, it starts without data, so the same manifest works for a new cluster and after a
-                            disaster. A store that can't be reached never counts as empty, and with path, the cluster always waits.
+                            What happens if the store contains no backup of this cluster. With Fail, the cluster waits
+                            for a backup. With StartEmpty, it starts without data, so one manifest handles both the
+                            first deployment and disaster recovery. The cluster always waits if path is set or the store
+                            is unreachable.
                           type: string
                           default: Fail
                           enum: [Fail, StartEmpty]
                         acceptCorrupt:
                           description: |-
-                            Whether to restore a backup that was taken while etcd reported corrupt data. Some keys may have
-                            wrong values.
+                            Allows restoring a backup that was taken while etcd was reporting corrupt data. Some keys
+                            may have wrong values.
                           type: boolean
                           default: false
                         storageClassName:
                           description: |-
-                            The StorageClass of a temporary volume for the download, which has the size of the backup. By
-                            default, the node's disk is used.
+                            The StorageClass of a temporary volume for the download, which needs as much space as the
+                            backup. By default, the node's disk is used.
                           type: string
                           minLength: 1
                           maxLength: 253
                     replaces:
                       description: |-
-                        The UIDs of earlier clusters with this name whose data isn't needed. Their volumes are kept. The cluster
-                        doesn't start while there are volumes of others, because you may need their data.
+                        The UIDs of earlier clusters that had the same name and whose data you don't need. A new cluster
+                        doesn't start while an earlier cluster's volumes exist, unless that cluster is listed here. The
+                        volumes are kept.
                       type: array
                       maxItems: 64
                       x-kubernetes-list-type: set
                       items: {type: string, minLength: 1, maxLength: 63}
                 allowUnsafeVersion:
-                  description: Whether to allow old releases that are rejected because of known issues.
+                  description: Allows old etcd releases that are otherwise rejected because of known issues.
                   type: boolean
                   default: false
                 paused:
-                  description: If true, the operator only reports and changes nothing.
+                  description: |-
+                    If true, the operator keeps updating the status but makes no changes. It doesn't even recreate
+                    missing Pods.
                   type: boolean
                   default: false
             status:
-              description: The last state that the operator observed.
+              description: The most recently observed state of the cluster.
               type: object
               properties:
                 observedGeneration:
                   description: The generation of the spec that this status describes.
                   type: integer
                   format: int64
-                phase: {type: string, description: The state of the cluster.}
-                ready: {type: string, description: "Voters that serve clients, out of spec.replicas, such as 3/3."}
-                replicas: {type: integer, format: int32, description: Members that exist.}
-                readyReplicas: {type: integer, format: int32, description: Voters that serve clients.}
-                selector: {type: string, description: The label selector of the members' Pods.}
-                version: {type: string, description: The lowest version of all members.}
+                phase: {type: string, description: A one-word summary of the cluster's state. Scripts should use the conditions instead.}
+                ready: {type: string, description: "The number of voting members that are serving clients, out of spec.replicas, such as 3/3."}
+                replicas: {type: integer, format: int32, description: The number of members that exist.}
+                readyReplicas: {type: integer, format: int32, description: The number of voting members that are serving clients.}
+                selector: {type: string, description: The label selector for the member Pods.}
+                version: {type: string, description: The lowest etcd version that any member runs.}
                 clusterID: {type: string, description: "etcd's cluster ID in hexadecimal. Set after bootstrap. Only an EtcdRestore changes it."}
                 leader: {type: string, description: The current leader.}
-                endpoints: {type: string, description: The address of etcd for applications.}
-                clientService: {type: string, description: The Service for applications.}
-                clientSecret: {type: string, description: The Secret with what an application needs to connect.}
+                endpoints: {type: string, description: The address that applications connect to.}
+                clientService: {type: string, description: The name of the Service that applications connect to.}
+                clientSecret: {type: string, description: The name of the Secret that contains the endpoint and certificates for applications.}
                 whenDeleted: {type: string, description: What happens to the volumes if the EtcdCluster is deleted.}
-                largestVolume: {type: string, description: The size of the largest volume of a member.}
+                largestVolume: {type: string, description: The size of the largest member volume.}
                 pinnedImages:
-                  description: The image.tag and image.digest of each version of etcd that is in use.
+                  description: The image.tag and image.digest for each etcd version in use.
                   type: array
                   items:
                     type: object
@@ -1270,26 +1312,33 @@ spec:
                       tag: {type: string}
                       digest: {type: string}
                 sizing:
-                  description: What the automatic quota and the Pods of backups depend on. Don't edit it.
+                  description: |-
+                    The inputs from which the operator calculates the automatic quota and sizes backup Pods. Don't edit
+                    them.
                   type: object
                   properties:
                     logReserveBytes:
-                      description: The part of each volume that the quota leaves to the log. 0 for clusters of 0.1.0.
+                      description: |-
+                        The space on each volume that is reserved for the WAL. It is 0 for clusters created by release
+                        0.1.0.
                       type: integer
                       format: int64
                       minimum: 0
                     memoryLimitBytes:
-                      description: The memory limit that Kubernetes gave the first Pods although the spec had none.
+                      description: |-
+                        The memory limit that Kubernetes applied to the first Pods, if the spec didn't set a limit.
                       type: integer
                       format: int64
                       minimum: 0
                     databaseBytes:
-                      description: The size of the largest database, rounded up so far that it rarely changes.
+                      description: |-
+                        The size of the largest database, rounded up in large steps so that the value rarely changes.
                       type: integer
                       format: int64
                       minimum: 0
                 defaultedSettings:
-                  description: Settings that aren't set in the spec, with the default that the operator chose and the reason.
+                  description: |-
+                    The settings that the spec leaves unset, each with the value that the operator chose and the reason.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [setting]
@@ -1301,82 +1350,90 @@ spec:
                       value: {type: string}
                       message: {type: string}
                 warnings:
-                  description: Settings that are allowed but likely to cause problems.
+                  description: Issues that are likely to cause problems later.
                   type: array
                   items:
                     type: object
                     required: [reason, message]
                     properties:
-                      reason: {type: string, description: Each reason has a page in docs/runbooks/.}
-                      message: {type: string, description: "The problem and how to solve it"}
+                      reason: {type: string, description: The type of warning. Each reason has a page in docs/runbooks/.}
+                      message: {type: string, description: The problem and how to solve it.}
                 backup:
-                  description: The newest backup, the newest one that passed a restore test, and what comes next.
+                  description: |-
+                    The newest backup, the newest backup that passed a restore test, and the state of the schedule.
                   type: object
                   properties:
                     last: &lastBackup
                       type: object
                       required: [name, time]
                       properties:
-                        name: {type: string, description: The EtcdBackup.}
-                        time: {type: string, format: date-time, description: When it was complete in the store.}
+                        name: {type: string, description: The name of the EtcdBackup.}
+                        time: {type: string, format: date-time, description: When the upload finished.}
                     lastTested: *lastBackup
                     next: {type: string, format: date-time, description: When the next scheduled backup starts.}
                     missed:
-                      description: How many times of the schedule have passed without a backup since the last one, up to 100.
+                      description: The number of scheduled backups that were missed since the last backup, up to 100.
                       type: integer
                     expiring:
-                      description: The backups that the retention doesn't cover, and that are still in the store.
+                      description: Backups that fall outside the retention policy but haven't been deleted yet.
                       type: object
                       required: [count]
                       properties:
                         count: {type: integer, format: int64}
-                        deletedBy: {type: string, format: date-time, description: The scheduled backup that deletes the last of them.}
+                        deletedBy: {type: string, format: date-time, description: The time of the scheduled backup that will delete the last of these backups.}
                 certificates:
-                  description: The CAs of the cluster, and their rotation.
+                  description: The cluster's CAs, and any rotation in progress.
                   type: object
                   properties:
                     clientCA:
-                      description: The CA of server and client certificates.
+                      description: The CA that signs server and client certificates.
                       type: object
                       properties:
-                        expiresAt: {type: string, format: date-time, description: When it or its chain expires.}
-                        generation: {type: integer, description: How often its Secret has changed. A lower one is an old copy.}
-                        request: {type: string, description: The last value of the annotation rotate-ca that has rotated it.}
-                        stage: {type: string, description: The stage of its rotation.}
-                        source: {type: string, description: The Secret from which it was copied.}
+                        expiresAt: {type: string, format: date-time, description: When the CA or a certificate in its chain expires.}
+                        generation: {type: integer, description: How many times the CA's Secret has changed. A Secret with a lower generation is a stale copy.}
+                        request: {type: string, description: The last value of the etcd-operator.dev/rotate-ca annotation that rotated this CA.}
+                        stage: {type: string, description: The current stage of this CA's rotation.}
+                        source: {type: string, description: The Secret that the CA was copied from.}
                     peerCA:
-                      description: The CA of peer certificates.
+                      description: The CA that signs peer certificates.
                       type: object
                       properties:
-                        expiresAt: {type: string, format: date-time, description: When it or its chain expires.}
-                        generation: {type: integer, description: How often its Secret has changed. A lower one is an old copy.}
-                        request: {type: string, description: The last value of the annotation rotate-ca that has rotated it.}
-                        stage: {type: string, description: The stage of its rotation.}
+                        expiresAt: {type: string, format: date-time, description: When the CA or a certificate in its chain expires.}
+                        generation: {type: integer, description: How many times the CA's Secret has changed. A Secret with a lower generation is a stale copy.}
+                        request: {type: string, description: The last value of the etcd-operator.dev/rotate-ca annotation that rotated this CA.}
+                        stage: {type: string, description: The current stage of this CA's rotation.}
                     server:
-                      description: The certificate of tls.serverSecretName, while members serve it.
+                      description: The certificate from tls.serverSecretName, if members are using it.
                       type: object
                       properties:
-                        expiresAt: {type: string, format: date-time, description: When it or its chain expires.}
-                        source: {type: string, description: The Secret from which it was copied.}
+                        expiresAt: {type: string, format: date-time, description: When the certificate or a certificate in its chain expires.}
+                        source: {type: string, description: The Secret that the certificate was copied from.}
                     serverName:
-                      description: The name to verify at every member, once the cluster has had tls.serverSecretName.
+                      description: |-
+                        The server name to verify when connecting to any member. Only set if the cluster uses or has
+                        used tls.serverSecretName.
                       type: string
                     rotation:
-                      description: The rotation that is under way. The annotation etcd-operator.dev/rotate-ca starts one.
+                      description: |-
+                        The CA rotation in progress. To trigger a rotation, set the etcd-operator.dev/rotate-ca
+                        annotation.
                       type: object
                       properties:
-                        id: {type: string, description: The value of the annotation etcd-operator.dev/retire-ca that confirms it. Only in the third stage.}
+                        id: {type: string, description: "To confirm the rotation, set the etcd-operator.dev/retire-ca annotation to this value. Only set in the WaitingForApplications stage."}
                         stage:
                           description: TrustingBoth, ReissuingClients, WaitingForApplications, SwitchingServers or RetiringOld.
                           type: string
-                        since: {type: string, format: date-time, description: When the stage began.}
+                        since: {type: string, format: date-time, description: When the current stage started.}
                         needsConfirmation:
-                          description: Whether it waits until a user confirms that applications have reloaded their Secret.
+                          description: |-
+                            Whether the rotation is waiting for you to confirm that applications have reloaded their
+                            Secrets.
                           type: boolean
-                        confirmBy: {type: string, format: date-time, description: When it goes on without confirmation.}
+                        confirmBy: {type: string, format: date-time, description: When the rotation will continue even without confirmation.}
                         message: {type: string, description: What happens in this stage.}
                 lastKnownRevision:
-                  description: The highest revision that the operator has seen. Only present while there is no quorum.
+                  description: |-
+                    The highest revision that the operator has seen. Only set while the cluster has no quorum.
                   type: object
                   required: [revision, member, at]
                   properties:
@@ -1384,13 +1441,13 @@ spec:
                     member: {type: string}
                     at: {type: string, format: date-time}
                 auth:
-                  description: etcd's users, as the operator has last read them.
+                  description: The state of etcd's authentication and users, as last read by the operator.
                   type: object
                   properties:
                     enabled: {type: boolean, description: Whether etcd enforces permissions.}
-                    synced: {type: boolean, description: "Whether the users have been as specified since the last restore or rollback."}
+                    synced: {type: boolean, description: Whether the users have been synced with their specs since the last restore or rollback.}
                     users:
-                      description: How far each EtcdUser is. Its own status explains that.
+                      description: The progress of each EtcdUser. See the EtcdUser's own status for details.
                       type: array
                       items:
                         type: object
@@ -1404,19 +1461,20 @@ spec:
                           message: {type: string, description: The cause of NameConflict or PasswordUnusable.}
                           rotated: {type: string}
                     removing:
-                      description: Users that the operator is about to delete, because no Secret names them.
+                      description: |-
+                        The etcd users that the operator is about to delete, because no Secret refers to them.
                       type: array
                       items: {type: string}
                     revoked:
-                      description: The last 100 users that it has deleted. It never creates them again.
+                      description: The last 100 etcd users that the operator deleted. The operator never recreates them.
                       type: array
                       items: {type: string}
                     otherUsers:
-                      description: The first 20 users that the operator didn't create and never changes.
+                      description: Up to 20 etcd users that the operator didn't create. The operator never changes them.
                       type: array
                       items: {type: string}
                 networkPolicies:
-                  description: The NetworkPolicies of spec.networkPolicy.
+                  description: The names of the NetworkPolicies created for spec.networkPolicy.
                   type: array
                   items: {type: string}
                 onDelete: {type: string, description: "Deprecated: use whenDeleted."}
@@ -1443,64 +1501,68 @@ spec:
                     member: {type: string}
                     at: {type: string, format: date-time}
                 restore: &restore
-                  description: The backup or the volume from which the cluster was restored.
+                  description: The backup or volume that the cluster was restored from.
                   type: object
                   required: [storeName, requestedPath, path, createdAt, sizeBytes, revision, newRevision, phase]
                   properties:
-                    storeName: {type: string, description: The EtcdBackupStore.}
-                    requestedPath: {type: string, description: The path in spec.bootstrap.restore or in the EtcdRestore.}
+                    storeName: {type: string, description: The name of the EtcdBackupStore.}
+                    requestedPath: {type: string, description: The path that spec.bootstrap.restore or the EtcdRestore asked for.}
                     path: {type: string, description: The path of the backup.}
                     createdAt: {type: string, format: date-time, description: When the backup was taken.}
                     sizeBytes: {type: integer, format: int64, description: The size of etcd's database in the backup.}
                     revision: {type: integer, format: int64, description: The newest revision in the backup.}
                     newRevision:
                       description: |-
-                        The revision with which the restored cluster began. It is higher than any before, so that clients that
-                        watched the old cluster get an error and read everything again.
+                        The restored cluster's initial revision. It is higher than any earlier revision, so clients that
+                        were watching the old cluster get an error and re-read their keys.
                       type: integer
                       format: int64
                     phase:
                       description: |-
-                        Restoring until the first member has the data, Joining until another one has it as well, and Complete
-                        once clients can connect.
+                        Restoring until the first member has the data, Joining until a second member has it too, and
+                        Complete once clients can connect.
                       type: string
                       enum: [Restoring, Joining, Complete]
-                    clusterID: {type: string, description: "etcd's cluster ID before clients can connect."}
+                    clusterID: {type: string, description: "The restored cluster's ID, recorded here until clients can connect."}
                     missingUser:
                       description: |-
-                        The etcd user of the client certificate, if authentication is enabled and the backup doesn't have it.
+                        The client certificate's etcd user, if authentication is enabled and the backup doesn't contain
+                        that user.
                       type: string
-                    sourceClusterID: {type: string, description: The ID of the cluster that had the data.}
-                    authentication: {type: boolean, description: Whether authentication is enabled in the data.}
+                    sourceClusterID: {type: string, description: The ID of the cluster that the data came from.}
+                    authentication: {type: boolean, description: Whether authentication is enabled in the restored data.}
                     volume:
-                      description: The source, if it is a volume. Then there is no store.
+                      description: The source volume, if the cluster was restored from a volume instead of a backup.
                       type: object
                       required: [claimName, term, index, sizeBytes, majority]
                       properties:
                         claimName: {type: string}
-                        term: {type: integer, format: int64, description: The term of the last entry in its log.}
-                        index: {type: integer, format: int64, description: The index of that entry.}
-                        sizeBytes: {type: integer, format: int64, description: The size of its data.}
-                        majority: {type: boolean, description: Whether the logs of a majority of the voters were compared.}
+                        term: {type: integer, format: int64, description: The Raft term of the last entry in the volume's WAL.}
+                        index: {type: integer, format: int64, description: The Raft index of the last entry in the volume's WAL.}
+                        sizeBytes: {type: integer, format: int64, description: The size of the data on the volume.}
+                        majority: {type: boolean, description: Whether the operator compared the WALs of a majority of the voting members.}
                     copies:
                       description: |-
-                        Claims of earlier attempts whose volumes have all data of the backup. Kept until clients can connect.
+                        PersistentVolumeClaims from earlier attempts that contain a complete copy of the backup. They
+                        are kept until clients can connect.
                       type: array
                       items: {type: string}
                 maintenance: &maintenance
-                  description: Defragmentations, repairs and comparisons. Saved before each step that depends on it.
+                  description: |-
+                    The state of defragmentation, repairs and hash comparisons. The operator saves it before each step
+                    that depends on it.
                   type: object
                   properties:
                     defragmentation:
-                      description: The running or the last one.
+                      description: The current or most recent defragmentation.
                       type: object
                       required: [cause, startedAt, freedBytes]
                       properties:
                         cause: {type: string, enum: [Fragmented, Requested, NoSpace]}
                         startedAt: {type: string, format: date-time}
                         finishedAt: {type: string, format: date-time}
-                        freedBytes: {type: integer, format: int64, description: On all members together.}
-                        failure: {type: string, description: Why it ended early.}
+                        freedBytes: {type: integer, format: int64, description: The total space freed on all members.}
+                        failure: {type: string, description: Why the defragmentation stopped early.}
                         pending: {type: array, items: {type: string}}
                         current:
                           type: object
@@ -1511,34 +1573,36 @@ spec:
                             sizeBytes: {type: integer, format: int64}
                             since: {type: string, format: date-time}
                             started: {type: boolean}
-                    lastRequest: {type: string, description: The last value of the annotation that has started one.}
+                    lastRequest: {type: string, description: The last annotation value that triggered a defragmentation.}
                     noSpaceRepairs: {type: array, items: {type: string, format: date-time}}
                     hashCheck:
-                      description: What comparisons of the members' hashes have shown.
+                      description: The results of comparing the members' data hashes.
                       type: object
                       properties:
                         triedAt: {type: string, format: date-time}
                         duringAlarm: {type: boolean}
-                        failure: {type: string, description: Why the last one had no result.}
+                        failure: {type: string, description: Why the last comparison was inconclusive.}
                         compared: {type: array, items: {type: string}}
-                        groups: {type: array, items: {type: array, items: {type: string}}, description: "Members by hash, if they differ."}
-                        agreedAt: {type: string, format: date-time, description: When all voters last had the same hash.}
-                        trusted: {type: array, items: {type: string}, description: Members that count for a majority.}
-                        damaged: {type: array, items: {type: string}, description: Members that are being removed.}
+                        groups: {type: array, items: {type: array, items: {type: string}}, description: "The members grouped by hash, if their hashes differ."}
+                        agreedAt: {type: string, format: date-time, description: When all voting members last had the same hash.}
+                        trusted: {type: array, items: {type: string}, description: The members that count toward the majority in a comparison.}
+                        damaged: {type: array, items: {type: string}, description: Members with corrupt data that are being removed.}
                         repairedAt: {type: string, format: date-time}
-                        unchecked: {type: array, items: {type: string}, description: Members that start without etcd's own check.}
+                        unchecked: {type: array, items: {type: string}, description: Members that start with etcd's initial corruption check disabled.}
                 membership: &membership
-                  description: The members as the operator intends them. Saved before each step that depends on it.
+                  description: |-
+                    The membership that the operator is working toward. The operator saves it before each step that
+                    depends on it. Don't edit it.
                   type: object
                   anyOf: [{required: [voters]}, {required: [members]}]
                   properties:
                     voters:
-                      description: Voting members.
+                      description: The voting members.
                       type: array
                       x-kubernetes-list-type: set
                       items: {type: string}
                     joining:
-                      description: Members that aren't voters yet.
+                      description: Members that are joining and don't vote yet.
                       type: array
                       x-kubernetes-list-type: set
                       items: {type: string}
@@ -1550,29 +1614,35 @@ spec:
                       properties:
                         member: {type: string}
                         cause:
-                          description: ScaleIn and Volume are deprecated names of ScaleDown and VolumeChange.
+                          description: |-
+                            Why the member is being removed. ScaleIn and Volume are deprecated names for ScaleDown and
+                            VolumeChange.
                           type: string
                           enum: [ScaleDown, DataLost, NodeLost, VolumeChange, ScaleIn, Volume]
                         message: {type: string}
-                        retainVolume: {type: boolean, description: Whether its claim is kept whatever the spec says.}
+                        retainVolume: {type: boolean, description: Whether the member's PersistentVolumeClaim is kept regardless of the spec.}
                         reason: {type: string, description: "Deprecated: use message."}
                     targetVersion:
-                      description: The etcd version for new Pods. It changes to spec.version when that is safe.
+                      description: |-
+                        The etcd version for new Pods. The operator sets it to spec.version as soon as that is safe.
                       type: string
                       pattern: '^\d+\.\d+\.\d+$'
                     previousVersion:
-                      description: The previous value of targetVersion. A rollback to it is allowed even without a quorum.
+                      description: |-
+                        The previous value of targetVersion. You can roll back to this version even without a quorum.
                       type: string
                       pattern: '^\d+\.\d+\.\d+$'
                     oldestLogVersion:
-                      description: The lowest etcd version that may have written entries in the members' logs.
+                      description: The lowest etcd version that may have written entries to the members' WALs.
                       type: string
                       pattern: '^\d+\.\d+\.\d+$'
                     forceSnapshots:
-                      description: Whether members must write a snapshot before the next minor version.
+                      description: Whether members must write a snapshot before the next minor upgrade.
                       type: boolean
                     volumeChecks:
-                      description: Members whose Pod didn't start on its volume, until they are healthy again.
+                      description: |-
+                        Members that need a volume check because their Pod failed to start on its volume. A member is
+                        listed until it is healthy again.
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys: [member]
@@ -1583,10 +1653,13 @@ spec:
                           member: {type: string}
                           podUID: {type: string}
                     noBackupAt:
-                      description: Where the store had no backup, if the cluster started empty because of ifMissing.
+                      description: |-
+                        The location that contained no backup, if the cluster started empty because of ifMissing:
+                        StartEmpty.
                       type: string
                     replaces:
-                      description: The UIDs of earlier clusters with this name, from spec.bootstrap.replaces.
+                      description: |-
+                        The UIDs of earlier clusters that had the same name, copied from spec.bootstrap.replaces.
                       type: array
                       x-kubernetes-list-type: set
                       items: {type: string}
@@ -1602,7 +1675,8 @@ spec:
                           version: {type: string}
                           lastRevision: {type: integer, format: int64}
                     abandoned:
-                      description: Members of replaced clusters that may still run, because their nodes aren't ready.
+                      description: |-
+                        Members of replaced clusters that may still be running, because their nodes aren't ready.
                       type: array
                       items:
                         type: object
@@ -1611,19 +1685,21 @@ spec:
                           member: {type: string}
                           node: {type: string}
                     rollback:
-                      description: The last time that a quorum returned a lower revision than before.
+                      description: |-
+                        The most recent data rollback, in which a quorum reported a lower revision than the operator had
+                        already seen.
                       type: object
                       required: [expectedRevision, reportedBy, foundRevision, since, behind, held]
                       properties:
-                        expectedRevision: {type: integer, format: int64, description: The highest revision seen before.}
-                        reportedBy: {type: string, description: The member that had reported it.}
-                        foundRevision: {type: integer, format: int64, description: What the quorum returned.}
+                        expectedRevision: {type: integer, format: int64, description: The highest revision seen before the rollback.}
+                        reportedBy: {type: string, description: The member that reported expectedRevision.}
+                        foundRevision: {type: integer, format: int64, description: The revision that the quorum reported after the rollback.}
                         since: {type: string, format: date-time}
-                        behind: {type: array, items: {type: string}, description: Members that lack writes.}
-                        held: {type: array, items: {type: string}, description: "Members that may have them, and don't start."}
-                        acceptedAt: {type: string, format: date-time, description: When a user accepted the loss.}
+                        behind: {type: array, items: {type: string}, description: Members that are missing writes.}
+                        held: {type: array, items: {type: string}, description: Members that may still have the missing writes. The operator keeps them stopped.}
+                        acceptedAt: {type: string, format: date-time, description: When a user accepted the data loss.}
                     pendingCleanup:
-                      description: Former members with objects that have yet to be deleted.
+                      description: Removed members whose Kubernetes objects haven't been deleted yet.
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys: [member]
@@ -1683,7 +1759,7 @@ spec:
                     required: [name]
                     properties:
                       name: {type: string}
-                      id: {type: string, description: "etcd's ID of the member, in hexadecimal."}
+                      id: {type: string, description: The etcd member ID in hexadecimal.}
                       role: {type: string, enum: [Voter, Learner]}
                       phase: {type: string}
                       version: {type: string}
@@ -1691,7 +1767,7 @@ spec:
                       leader: {type: boolean}
                       message: {type: string, description: Why the member isn't healthy.}
                       lastKnownRevision:
-                        description: The member's last known revision. Only present while there is no quorum.
+                        description: The member's last known revision. Only set while the cluster has no quorum.
                         type: object
                         required: [revision, at]
                         properties:
@@ -1707,8 +1783,9 @@ spec:
                           at: {type: string, format: date-time}
                 inPlace:
                   description: |-
-                    The EtcdRestore that is replacing the cluster. Its clusterID, membership and restore are those of the
-                    new cluster, except in the phase Starting, when they are those of the old one.
+                    The EtcdRestore that is replacing the cluster's data. The clusterID, membership and restore fields
+                    in this object describe the new cluster, except in the Starting phase, when they describe the old
+                    cluster.
                   type: object
                   required: [name, uid, phase, lastRevision, progress, message, membership]
                   properties:
@@ -1723,34 +1800,36 @@ spec:
                     membership: *membership
                     restore: *restore
                 recovery:
-                  description: The ways out, while there is no quorum, the data is rolled back, or a deleted EtcdCluster has left volumes.
+                  description: |-
+                    Your recovery options. Only set if the cluster has lost its quorum, its data was rolled back, or a
+                    deleted EtcdCluster with the same name left volumes behind.
                   type: object
                   required: [plan]
                   properties:
-                    plan: {type: string, description: "What survives of each member, the ways out, and what each loses."}
-                    fromVolumes: {type: string, description: The manifest of an EtcdRestore from the volumes.}
-                    fromBackup: {type: string, description: The manifest of an EtcdRestore from the newest backup.}
+                    plan: {type: string, description: "What remains of each member, the recovery options, and the data that each option would lose."}
+                    fromVolumes: {type: string, description: An EtcdRestore manifest that restores from the volumes.}
+                    fromBackup: {type: string, description: An EtcdRestore manifest that restores from the newest backup.}
                 plan:
-                  description: What the operator is doing, or why it does nothing.
+                  description: What the operator is doing, or why it can't proceed.
                   type: object
                   properties:
                     action: {type: string}
                     message: {type: string}
                     reason: {type: string, description: "Deprecated: use message."}
                     since: {type: string, format: date-time}
-                    unchangedSince: {type: string, format: date-time, description: Since when action and message are the same.}
+                    unchangedSince: {type: string, format: date-time, description: When action or message last changed.}
                     blocked:
-                      description: Actions that are necessary but can't be done, with the reason.
+                      description: Actions that are needed but blocked, each with the reason.
                       type: array
                       items:
                         type: object
                         required: [action, reason, message]
                         properties:
                           action: {type: string}
-                          reason: {type: string, description: Each reason has a page in docs/runbooks/.}
+                          reason: {type: string, description: Why the action is blocked. Each reason has a page in docs/runbooks/.}
                           message: {type: string}
                           missingObject:
-                            description: An object that Kubernetes doesn't let the operator create.
+                            description: An object that the operator can't create because Kubernetes rejects it.
                             type: object
                             required: [kind, name]
                             properties:

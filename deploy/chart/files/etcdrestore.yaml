@@ -27,14 +27,15 @@ spec:
         - {name: Cluster, type: string, jsonPath: .spec.clusterName}
         - {name: Phase, type: string, jsonPath: .status.phase}
         - {name: Progress, type: string, jsonPath: .status.progress}
-        - {name: Lost, type: string, jsonPath: .status.lost, description: The writes that the restored cluster lacks}
+        - {name: Lost, type: string, jsonPath: .status.lost, description: The writes that are missing from the restored cluster}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
         - {name: Message, type: string, priority: 1, jsonPath: .status.message}
       schema:
         openAPIV3Schema:
           description: |-
-            EtcdRestore replaces the data of an EtcdCluster, from a backup or from volumes. Its name, Service and client
-            Secret stay, and the old volumes are kept. Deleting the EtcdRestore cancels it, until the data is replaced.
+            EtcdRestore replaces an EtcdCluster's data with data from a backup or from member volumes. The cluster keeps
+            its name, Service and client Secret, and the old volumes are kept. To cancel a restore, delete the
+            EtcdRestore before its status.clusterID is set.
           type: object
           required: [spec]
           properties:
@@ -42,7 +43,9 @@ spec:
             kind: {type: string}
             metadata: {type: object}
             spec:
-              description: The cluster to replace, and the source. Only paused, stopFirst and stoppedNodes can change.
+              description: |-
+                The cluster to restore and the source of the data. After creation, only paused, stopFirst and
+                stoppedNodes can be changed.
               type: object
               required: [clusterName, clusterID]
               x-kubernetes-validations:
@@ -57,7 +60,7 @@ spec:
                   message: "only paused, stopFirst and stoppedNodes can change: delete this EtcdRestore, and apply another"
               properties:
                 clusterName:
-                  description: The EtcdCluster in the same namespace.
+                  description: The name of an EtcdCluster in the same namespace.
                   type: string
                   minLength: 1
                   maxLength: 52
@@ -66,8 +69,8 @@ spec:
                       message: use the name of an EtcdCluster in this namespace, in lower case and without the namespace
                 clusterID:
                   description: |-
-                    The cluster to replace: status.clusterID of the EtcdCluster. The restored cluster has another ID, so
-                    applying this again does nothing.
+                    The ID of the cluster to replace, from the EtcdCluster's status.clusterID. The restored cluster gets
+                    a new ID, so applying the same manifest again has no effect.
                   type: string
                   maxLength: 64
                   x-kubernetes-validations: &clusterID
@@ -76,19 +79,21 @@ spec:
                         use etcd's cluster ID in lower case hexadecimal digits, as in status.clusterID of the
                         EtcdCluster, such as "3a57933972cb5131"
                 backup:
-                  description: A backup as the source. It is downloaded and checked while the cluster keeps serving.
+                  description: |-
+                    Restores from a backup. The cluster keeps serving while the backup is downloaded and verified.
                   type: object
                   required: [storeName, path]
                   properties:
                     storeName:
-                      description: The EtcdBackupStore, in the same namespace.
+                      description: The name of an EtcdBackupStore in the same namespace.
                       type: string
                       minLength: 1
                       maxLength: 253
                     path:
                       description: |-
-                        Exactly one backup: status.path of an EtcdBackup, or a snapshot file of etcdctl or k3s. There is no
-                        default, because the newest backup often contains the mistake.
+                        The path of a specific backup: the status.path of an EtcdBackup, or a snapshot file from etcdctl
+                        or k3s. There is no default, because the newest backup often already contains the mistake that
+                        you want to undo.
                       type: string
                       maxLength: 1024
                       x-kubernetes-validations:
@@ -98,35 +103,40 @@ spec:
                             "/" at either end
                     skipHashCheck:
                       description: |-
-                        Whether to restore a file that doesn't end with etcd's hash, such as a copy of member/snap/db. It may
-                        lack the newest writes, and changed values can't be detected. A hash that is there is always checked.
+                        Allows restoring a file that has no etcd integrity hash, such as a copy of member/snap/db. Such
+                        a file may lack the most recent writes, and corrupt values can't be detected. If the file does
+                        have a hash, the hash is always verified.
                       type: boolean
                     identitySecretName:
-                      description: The Secret with the private key of an encrypted backup in identity.txt.
+                      description: |-
+                        The name of a Secret whose identity.txt contains the private key for an encrypted backup.
                       type: string
                       minLength: 1
                       maxLength: 253
                 volumes:
                   description: |-
-                    Members' volumes as the source: the cluster's own after it has lost its quorum, those of a deleted
-                    EtcdCluster of this name, or those of a replaced cluster to undo a restore. They aren't changed.
+                    Restores from member volumes, without modifying their data. Use the cluster's own volumes after it
+                    has lost its quorum, the volumes of a deleted EtcdCluster with the same name, or the volumes from
+                    before a restore to undo that restore.
                   type: object
                   required: [clusterID]
                   properties:
                     clusterID:
-                      description: The cluster whose volumes are used, as in the claims' label etcd-operator.dev/cluster-id.
+                      description: |-
+                        The ID of the cluster whose volumes are used. The PersistentVolumeClaims have this ID in the
+                        etcd-operator.dev/cluster-id label.
                       type: string
                       maxLength: 64
                       x-kubernetes-validations: *clusterID
                     claimName:
                       description: |-
-                        The claim to use, even if another one or a backup has newer data. By default, the operator compares
-                        the logs.
+                        The PersistentVolumeClaim to restore from, even if another volume or a backup has newer data. By
+                        default, the operator compares the WALs to find the newest data.
                       type: string
                       minLength: 1
                       maxLength: 253
                 acceptCorrupt:
-                  description: Whether to restore data for which etcd has raised the alarm CORRUPT.
+                  description: Allows restoring data for which etcd has raised the CORRUPT alarm.
                   type: boolean
                   default: false
                 storageClassName:
@@ -137,47 +147,49 @@ spec:
                   maxLength: 253
                 paused:
                   description: |-
-                    If true, the data is prepared and the status says what would be lost, but no member stops. It has no
-                    effect once the members are stopping.
+                    If true, the operator prepares the data and reports what would be lost, but doesn't stop any member.
+                    Pausing has no effect once the members are stopping.
                   type: boolean
                   default: false
                 stopFirst:
-                  description: Whether the members stop before the data is prepared, if there is no room beside them.
+                  description: |-
+                    If true, the operator stops the old members before it prepares the data. Use this if there is no
+                    capacity for a new member alongside the old members.
                   type: boolean
                   default: false
                 stoppedNodes:
                   description: |-
-                    Nodes that you have switched off. The operator can't stop members on nodes that it can't reach. If a
-                    listed node still runs, clients may write to two clusters.
+                    Nodes that you have confirmed are powered off. The operator can't stop members on unreachable nodes.
+                    If a listed node is still running, clients may write to two different clusters.
                   type: array
                   maxItems: 64
                   x-kubernetes-list-type: set
                   items: {type: string, minLength: 1, maxLength: 253}
             status:
-              description: The last state that the operator observed.
+              description: The most recently observed state of the restore.
               type: object
               properties:
                 phase:
                   description: Pending, Preparing, Stopping, Restoring, Starting, Cancelling, Complete or Rejected.
                   type: string
-                progress: {type: string, description: "What happens now, in a few words."}
-                message: {type: string, description: "What happens now, or what is wrong and what to do."}
-                lost: {type: string, description: The writes that the restored cluster lacks.}
+                progress: {type: string, description: "The current step, in a few words."}
+                message: {type: string, description: "The current step in detail, or what is wrong and how to fix it."}
+                lost: {type: string, description: The writes that are missing from the restored cluster.}
                 source:
-                  description: The backup or the claim that is used.
+                  description: The backup or PersistentVolumeClaim that the data comes from.
                   type: object
                   properties:
                     path: {type: string}
                     claimName: {type: string}
-                    time: {type: string, format: date-time, description: "When the backup was taken, or the log was last written."}
+                    time: {type: string, format: date-time, description: "When the backup was taken, or when the volume's WAL was last written."}
                 revision: {type: integer, format: int64, description: The newest revision in the source.}
-                lastKnownRevision: {type: integer, format: int64, description: The highest revision seen of the old cluster.}
-                newRevision: {type: integer, format: int64, description: The revision with which the restored cluster begins.}
-                authentication: {type: string, description: "Enabled or Disabled, in the restored data."}
-                clusterID: {type: string, description: "The ID of the restored cluster. Once it is set, nothing cancels the restore."}
+                lastKnownRevision: {type: integer, format: int64, description: The highest revision that the operator saw in the old cluster.}
+                newRevision: {type: integer, format: int64, description: The restored cluster's initial revision.}
+                authentication: {type: string, description: Whether authentication is Enabled or Disabled in the restored data.}
+                clusterID: {type: string, description: "The ID of the restored cluster. Once it is set, the restore can't be cancelled."}
                 completedAt: {type: string, format: date-time}
                 conditions:
-                  description: Complete and Blocked, for kubectl wait.
+                  description: The Complete and Blocked conditions, which you can use with kubectl wait.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

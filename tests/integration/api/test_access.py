@@ -85,7 +85,7 @@ def test_a_user_cannot_move_to_another_cluster(server):
     [
         ({"auth": {}}, "spec.auth.enabled: Required value"),
         ({"auth": {"enabled": True}, "tls": {"client": "Server"}}, "auth needs tls.client: Mutual"),
-        ({"service": {"type": "NodePort"}, "tls": {"client": "Server"}}, "everyone who reaches the address"),
+        ({"service": {"type": "NodePort"}, "tls": {"client": "Server"}}, "anyone who can reach the address"),
         ({"service": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}}, "set type: LoadBalancer"),
         ({"service": {"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.1"]}}, "192.0.2.7/32"),
         ({"service": {"annotations": {"etcd-operator.dev/a": "b"}}}, "use another key"),
@@ -93,11 +93,11 @@ def test_a_user_cannot_move_to_another_cluster(server):
         ({"service": {"type": "LoadBalancer", "loadBalancerClass": ""}}, "such as service.k8s.aws/nlb"),
         ({"service": {"nodePort": 30379}}, "set type: NodePort or LoadBalancer"),
         ({"service": {"type": "NodePort", "nodePort": 0}}, "usually 30000 to 32767"),
-        ({"service": {"labels": {"etcd-operator.dev/member": "a"}}}, "are the operator's"),
-        ({"service": {"labels": {"app.kubernetes.io/name": "a"}}}, "are the operator's"),
+        ({"service": {"labels": {"etcd-operator.dev/member": "a"}}}, "are reserved for the operator"),
+        ({"service": {"labels": {"app.kubernetes.io/name": "a"}}}, "are reserved for the operator"),
         ({"service": {"labels": {"app.kubernetes.io/instance": "a"}}}, "may delete them"),
         ({"service": {"labels": {"a,b": "c"}}}, "such as team or example.com/team"),
-        ({"service": {"labels": {"team": "the shop"}}}, "Other text fits into annotations"),
+        ({"service": {"labels": {"team": "the shop"}}}, "Put any other text in an annotation"),
         ({"networkPolicy": {"clients": [{}]}}, '"podSelector: {}"'),
         ({"networkPolicy": {"metrics": [{"podSelector": {}, "ipBlock": {"cidr": "::/0"}}]}}, "or only ipBlock"),
     ],
@@ -113,7 +113,7 @@ def test_authentication_is_rejected_with_old_releases_whose_permissions_can_be_b
     assert ClusterSpec.parse(created["spec"]).auth == AuthSettings(enabled=True)
     earlier = {"version": f"3.{first.minor}.{first.patch - 1}", "auth": {"enabled": True}}
     clusters.create(cluster(earlier | {"allowUnsafeVersion": True}))
-    with pytest.raises(RefusedError, match="can get around their permissions"):
+    with pytest.raises(RefusedError, match="can bypass their permissions"):
         clusters.create(cluster(earlier))
 
 

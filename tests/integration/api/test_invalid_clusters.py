@@ -109,8 +109,8 @@ REFUSED = [
     ({"storage": {"size": "2Gi"}, "etcd": {"quota": "2Gi"}}, "the volume must be larger than etcd's quota"),
     ({"storage": {"size": "8Gi"}, "etcd": {"quota": "8Gi"}}, "use at least twice the quota, a smaller quota, or"),
     ({"storage": {"size": "31Mi"}}, "the smallest database: use 1Gi or more"),
-    ({"image": {"tag": "v3.7.5-fips"}}, "this tag names another etcd than spec.version: change both together"),
-    ({"image": {"tag": "3.6.1"}}, "this tag names another etcd than spec.version: change both together"),
+    ({"image": {"tag": "v3.7.5-fips"}}, "the etcd version in this tag differs from spec.version: change both"),
+    ({"image": {"tag": "3.6.1"}}, "the etcd version in this tag differs from spec.version: change both"),
     ({"image": {"tag": "v1@sha256:0"}}, "use only the tag, such as v3.6.18-hardened"),
     ({"image": {"digest": "a" * 64}}, 'use "sha256:" and 64 hexadecimal digits'),
     ({"pod": {"securityContext": {"runAsUser": 0}}}, "user 0 is root: use another runAsUser"),
@@ -123,7 +123,7 @@ REFUSED = [
     ({"backup": {}}, "spec.backup.storeName: Required value"),
     *(({"backup": {"storeName": "prod", "schedule": text}}, "use the five cron fields minute, hour, day of month")
       for text in ("@reboot", "@every 1h", "0 0 * * * *", "0 * * *", "")),
-    ({"backup": {"storeName": "prod", "retention": {"last": 0}}}, "this keeps no backup: set how many to keep"),
+    ({"backup": {"storeName": "prod", "retention": {"last": 0}}}, "would keep no backups: set how many to keep"),
     ({"backup": {"storeName": "prod", "retention": {"yearly": 1}}}, "use last, hourly, daily, weekly or monthly"),
     ({"backup": {"storeName": "prod", "timeout": "soon"}}, "use hours, minutes and seconds, such as 30m or 1h30m"),
     ({"backup": {"storeName": "prod", "restoreTest": "Weekly"}}, 'Unsupported value: "Weekly"'),
@@ -167,7 +167,7 @@ REFUSED = [
     *(({"tls": {"client": "Disabled", field: "own"}}, "without client TLS") for field in (
         "clientCASecretName", "serverSecretName",
     )),
-    ({"tls": {"serverSecretName": "own", "extraNames": ["etcd"]}}, "add the names there, and remove extraNames"),
+    ({"tls": {"serverSecretName": "own", "extraNames": ["etcd"]}}, "to that certificate, and remove extraNames"),
     ({"tls": {"clientCASecretName": "a,b"}}, "spec.tls.clientCASecretName"),
     *(({"pod": {field: {key: "a"}}}, OWN_KEY) for field in ("labels", "annotations") for key in (
         "etcd-operator.dev/cluster", "member.etcd-operator.dev/x", "app.kubernetes.io/name",
