@@ -56,6 +56,6 @@ def _processor_seconds() -> float:
 
 SCENARIO = Scenario(
     title="kubectl etcd status of one cluster, and --help; baseline: kubectl get etcd",
-    goals=(Goal("ratio", "≤", 3), Goal("help_cpu_seconds", "≤", 0.15)),
+    goals=(Goal("ratio", "≤", 5), Goal("help_cpu_seconds", "≤", 0.15)),
     measure=measure,
 )

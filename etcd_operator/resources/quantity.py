@@ -22,9 +22,9 @@ def quantity(number: int) -> str:
 
 
 def rounded(number: int) -> str:
-    """Return `number` as a quantity with one decimal place, such as 1.3Gi, for messages."""
+    """Return a number of bytes for messages, such as 1.3Gi or 512B."""
     power = min(max(number.bit_length() - 1, 0) // 10, 6)
-    return f"{number / 1024**power:.1f}{'KMGTPE'[power - 1]}i" if power else str(number)
+    return f"{number / 1024**power:.1f}{'KMGTPE'[power - 1]}i" if power else f"{number}B"
 
 
 def whole_number(quantity: str) -> int:

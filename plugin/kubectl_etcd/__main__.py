@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-import gc
 import os
 import signal
 import sys
 
-from kubectl_etcd import early
+import click
+
+from kubectl_etcd.cli import app
+from kubectl_etcd.errors import PluginError
+from kubectl_etcd.terminal import complain
 
 _ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
@@ -16,24 +19,11 @@ def main() -> None:
     """Run the command that `sys.argv` names."""
     for number in _ENDING:
         signal.signal(number, _end)
-    gc.set_threshold(50_000)  # collections during the imports find nothing
-    try:
-        early.start(sys.argv[1:])
-        code = run(sys.argv[1:])
-    finally:
-        early.stop()
-    gc.freeze()  # nor does the one at the exit
-    sys.exit(code)
+    sys.exit(run(sys.argv[1:]))
 
 
 def run(arguments: list[str]) -> int:
     """Run a command and return its exit code."""
-    import click
-
-    from kubectl_etcd.cli import app
-    from kubectl_etcd.errors import PluginError
-    from kubectl_etcd.terminal import complain
-
     try:
         return int(app.main(arguments, prog_name="kubectl etcd", standalone_mode=False) or 0)
     except click.ClickException as error:

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.resources.ownership import CLUSTER
 from kubectl_etcd import clusters, operator_state, probe
-from kubectl_etcd.background import begin
 from kubectl_etcd.errors import ApiError, NotFoundError
-from kubectl_etcd.kube import attempt
+from kubectl_etcd.kube import POOL, attempt
 from kubectl_etcd.probe import Answer
 from kubectl_etcd.terminal import warn
 
@@ -148,9 +146,9 @@ class Health(NamedTuple):
 
 def read(kube: Kube, name: str) -> Health:
     """Read a cluster of the user's namespace, and ask its members. Raises PluginError if there is none."""
-    operator = begin(lambda: operator_state.read(kube))
-    pods = begin(lambda: attempt(lambda: kube.list("pods", kube.namespace, labels=f"{CLUSTER}={name}")))
-    return ask(kube, clusters.find(kube, name), operator(), pods())
+    operator = POOL.submit(operator_state.read, kube)
+    pods = POOL.submit(attempt, lambda: kube.list("pods", kube.namespace, labels=f"{CLUSTER}={name}"))
+    return ask(kube, clusters.find(kube, name), operator.result(), pods.result())
 
 
 def ask(kube: Kube, cluster: Json, operator: OperatorState, pods: list[Json] | ApiError) -> Health:
@@ -165,10 +163,10 @@ def ask(kube: Kube, cluster: Json, operator: OperatorState, pods: list[Json] | A
 def with_outages(kube: Kube, health: Health) -> Health:
     """Add which silent members are on a node that is down. The operator may be on such a node, too."""
     silent = [each for each in health.members if each.node and not each.healthy and each.answer is None]
-    outages = {node: begin(partial(_outage, kube, node)) for node in {each.node for each in silent}}
+    outages = {node: POOL.submit(_outage, kube, node) for node in {each.node for each in silent}}
 
     def explained(member: Member) -> Member:
-        outage = outages[member.node]() if member in silent else ""
+        outage = outages[member.node].result() if member in silent else ""
         message = member.message if outage in member.message else f"{outage}: {member.message}"
         return member._replace(message=message, outage=outage)
 
@@ -233,6 +231,6 @@ def _member(cluster: Json, entry: Json, pods: Mapping[str, Json] | None, answer:
 def read_all(kube: Kube, *, everywhere: bool) -> tuple[list[Json], OperatorState, list[Json] | ApiError]:
     """Return the clusters, the operator's state and all members' Pods. The number of requests is constant."""
     namespace = None if everywhere else kube.namespace
-    operator = begin(lambda: operator_state.read(kube))
-    pods = begin(lambda: attempt(lambda: kube.list("pods", namespace, labels=CLUSTER)))
-    return kube.list("etcdclusters", namespace), operator(), pods()
+    operator = POOL.submit(operator_state.read, kube)
+    pods = POOL.submit(attempt, lambda: kube.list("pods", namespace, labels=CLUSTER))
+    return kube.list("etcdclusters", namespace), operator.result(), pods.result()

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import json
+import socket
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
 from datetime import UTC, datetime, timedelta
+from email.utils import parsedate_to_datetime
 from http import HTTPStatus
+from http.client import HTTPConnection, HTTPException
 from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import quote, urlencode
 
 from kubectl_etcd.errors import ApiError, ForbiddenError, NotFoundError
-from kubectl_etcd.exchange import exchange
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -27,6 +31,9 @@ _GROUPS = {
     "storageclasses": "/apis/storage.k8s.io/v1",
 }
 _SKEW_THAT_MATTERS = timedelta(seconds=2)
+
+POOL = ThreadPoolExecutor(max_workers=32)
+"""Sends requests concurrently. It is never shut down: after Ctrl-C, stopping the proxy ends the requests in flight."""
 
 
 class Kube:
@@ -105,17 +112,24 @@ class Kube:
 
     def _send(self, method: str, path: str, body: Json | None, within: float | None) -> tuple[int, bytes]:
         content = "application/merge-patch+json" if method == "PATCH" else "application/json"
-        data, timeout = b"" if body is None else json.dumps(body).encode(), within or self._timeout
+        data, timeout = None if body is None else json.dumps(body), within or self._timeout
         try:
-            response = exchange(self.kubectl.socket(), method, path, data, content=content, timeout=timeout)
+            with closing(HTTPConnection("localhost")) as connection:
+                connection.sock = socket.socket(socket.AF_UNIX)
+                connection.sock.connect(self.kubectl.socket())
+                connection.sock.settimeout(timeout)
+                connection.request(method, path, data, {"Content-Type": content})
+                response = connection.getresponse()
+                answer = response.read()
         except TimeoutError:
             raise ApiError(f"no answer{'' if within else ' from the API server'} within {timeout:g}s") from None
-        except OSError as error:
+        except (OSError, HTTPException) as error:
             raise ApiError(f"the connection to kubectl proxy failed: {error}") from None
-        if within is None and response.date is not None:
-            skew = response.date - datetime.now(UTC)
-            self._skew = skew if abs(skew) > _SKEW_THAT_MATTERS else timedelta()
-        return response.status, response.body
+        if within is None:
+            with suppress(ValueError, TypeError):  # no date, or one without a time zone
+                skew = parsedate_to_datetime(response.getheader("Date", "")) - datetime.now(UTC)
+                self._skew = skew if abs(skew) > _SKEW_THAT_MATTERS else timedelta()
+        return response.status, answer
 
 
 def _writing(*, dry_run: bool) -> dict[str, str]:

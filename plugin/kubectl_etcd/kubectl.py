@@ -6,20 +6,22 @@ Unix socket in a folder that only the user can open.
 
 from __future__ import annotations
 
-import os
 import re
 import subprocess
+import tempfile
 import threading
 from contextlib import ExitStack, suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kubectl_etcd.errors import PluginError
+from kubectl_etcd.terminal import say
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 _LOG_LINE = re.compile(r"[IWE]\d{4} \d\d:|\d{4}/\d\d/\d\d \d\d:")
-_POD_NAMESPACE = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
+_POD_NAMESPACE = Path("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 
 
 class Kubectl(ExitStack):
@@ -35,14 +37,11 @@ class Kubectl(ExitStack):
 
     def connect(self) -> None:
         """Start the proxy and the lookup of the namespace, without waiting for them."""
-        # tempfile is slow to import. mkdir fails if the name is taken, so the folder is ours.
-        folder = f"{os.environ.get('TMPDIR') or '/tmp'}/kubectl-etcd-{os.urandom(6).hex()}"  # noqa: S108
         try:
-            os.mkdir(folder, 0o700)  # noqa: PTH102
+            folder = self.enter_context(tempfile.TemporaryDirectory(prefix="kubectl-etcd-"))
         except OSError as error:
-            raise PluginError(f"can't create {folder}: {error.strerror}. Set TMPDIR to a writable folder") from None
+            raise PluginError(f"can't create a temporary directory: {error.strerror}. Check TMPDIR") from None
         self._socket = f"{folder}/api"
-        self.callback(_remove, folder)
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
         self._proxy = self.start("proxy", f"--unix-socket={self._socket}", "--append-server-path", **pipes)
         self._relay = threading.Thread(target=self._relay_prompts, daemon=True)
@@ -78,8 +77,8 @@ class Kubectl(ExitStack):
             if self._namespace is None:
                 found = self._lookup.communicate()[0].decode().strip()
                 if self._lookup.returncode:
-                    with suppress(OSError), open(_POD_NAMESPACE) as file:  # noqa: PTH123 - pathlib is slow to import
-                        found = file.read().strip()
+                    with suppress(OSError):
+                        found = _POD_NAMESPACE.read_text().strip()
                 self._namespace = found or "default"
             return self._namespace
 
@@ -99,17 +98,9 @@ class Kubectl(ExitStack):
                 if not self._serving and line.lower().startswith("error"):
                     self._failure.append(line.removeprefix("error: "))
                 elif not _LOG_LINE.match(line):
-                    from kubectl_etcd.terminal import say
-
                     say(line, err=True)
         except ValueError:  # the command has ended, and closed the pipe
             return
-
-
-def _remove(folder: str) -> None:
-    with suppress(FileNotFoundError):
-        os.unlink(f"{folder}/api")  # noqa: PTH108
-    os.rmdir(folder)  # noqa: PTH106
 
 
 def _stop(process: subprocess.Popen[bytes]) -> None:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.resources.ownership import DEFRAGMENT
+from etcd_operator.resources.quantity import rounded
 from kubectl_etcd import clusters, operator_state
 from kubectl_etcd import health as healths
 from kubectl_etcd.errors import PluginError
 from kubectl_etcd.follow import Progress, follow
 from kubectl_etcd.terminal import GOOD, Styled, say, warn
-from kubectl_etcd.units import size
 
 if TYPE_CHECKING:
     from kubectl_etcd.kube import Json, Kube
@@ -47,7 +47,7 @@ def defragment(kube: Kube, name: str, *, wait: bool, timeout: float) -> None:
         warn("clients can't connect while the only member restarts")
     request = annotate(kube, health.cluster, DEFRAGMENT)
     free = (
-        f": about {size(sum(each.size - each.in_use for each in health.answers))} can be freed"
+        f": about {rounded(sum(each.size - each.in_use for each in health.answers))} can be freed"
         if health.answers
         else ""
     )
@@ -64,7 +64,7 @@ def defragment(kube: Kube, name: str, *, wait: bool, timeout: float) -> None:
         later=clusters.typed(kube, health.cluster, "etcd", "why", name),
     )
     freed = current()["status"]["maintenance"]["defragmentation"].get("freedBytes", 0)
-    say(Styled("Defragmented.", GOOD), f" {size(freed)} were freed on all members together.")
+    say(Styled("Defragmented.", GOOD), f" {rounded(freed)} were freed on all members together.")
     # `alarm disarm` clears CORRUPT, too.
     if health.alarms == ["NOSPACE"] and "maintenance" not in health.cluster["spec"]:
         say("To clear NOSPACE: ", clusters.typed(kube, health.cluster, "etcd", "ctl", name, "--", "alarm", "disarm"))

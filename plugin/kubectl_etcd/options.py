@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kubectl_etcd import early
 from kubectl_etcd.errors import PluginError
 
 if TYPE_CHECKING:
@@ -68,6 +67,7 @@ class Command(click.Command):
 
 def connect(context: click.Context | None = None) -> Kube:
     """Start kubectl, and return the API server. It is stopped when the command ends."""
+    from kubectl_etcd.kube import Kube
     from kubectl_etcd.kubectl import Kubectl
     from kubectl_etcd.units import seconds_of
 
@@ -76,15 +76,10 @@ def connect(context: click.Context | None = None) -> Kube:
     last = {flag: values[-1] for flag, values in given.items()}
     timeout = last.get("request-timeout", "60s")
     seconds = seconds_of(f"{timeout}s" if timeout.isdigit() else timeout)
-    flags = [f"--{flag}={value}" for flag in early.PASSED_ON for value in given.get(flag, ())]
+    flags = [f"--{flag}={value}" for flag in _PASSED_ON for value in given.get(flag, ())]
     namespace = last.get("namespace") or None
-    started = early.take(flags, namespace)
-    kubectl = context.with_resource(started or Kubectl(flags, namespace))
-    if started is None:
-        kubectl.connect()
-    # Imported while kubectl starts.
-    from kubectl_etcd.kube import Kube
-
+    kubectl = context.with_resource(Kubectl(flags, namespace))
+    kubectl.connect()
     lease = last.get("operator-lease") or os.environ.get("KUBECTL_ETCD_LEASE") or "etcd-operator"
     return Kube(kubectl, timeout=seconds or None, lease=lease)
 

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import re
-from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from kubectl_etcd.background import begin
 from kubectl_etcd.errors import ApiError
-from kubectl_etcd.kube import attempt
+from kubectl_etcd.kube import POOL, attempt
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -44,8 +42,8 @@ def ask(kube: Kube, namespace: str, members: Iterable[str]) -> dict[str, Answer 
     def get(member: str, path: str) -> str | ApiError:
         return attempt(lambda: kube.ask_pod(namespace, member, METRICS_PORT, path, within=WITHIN))
 
-    asked = {member: [begin(partial(get, member, path)) for path in _PATHS] for member in members}
-    return {member: parse(*(each() for each in answers)) for member, answers in asked.items()}
+    asked = {member: [POOL.submit(get, member, path) for path in _PATHS] for member in members}
+    return {member: parse(*(each.result() for each in answers)) for member, answers in asked.items()}
 
 
 def parse(metrics: str | ApiError, read: str | ApiError, health: str | ApiError) -> Answer | ApiError:

@@ -8,10 +8,11 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from etcd_operator.resources.quantity import rounded
 from kubectl_etcd import clusters, etcdctl
 from kubectl_etcd import health as healths
 from kubectl_etcd.terminal import BOLD, Styled, document, say, table
-from kubectl_etcd.units import count, size
+from kubectl_etcd.units import count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -39,17 +40,23 @@ def show(kube: Kube, name: str, output: str | None, *, prefix: str, depth: int, 
         document({"member": member, "keys": keys, "bytes": live, "file": file, "prefixes": groups[:top]}, output)
         return
     rows = [
-        (each["prefix"], f"{each['keys']:,}", size(each["bytes"]), f"{each['bytes'] / live:.0%}", f"{each['writes']:,}")
+        (
+            each["prefix"],
+            f"{each['keys']:,}",
+            rounded(each["bytes"]),
+            f"{each['bytes'] / live:.0%}",
+            f"{each['writes']:,}",
+        )
         for each in groups[:top]
     ]
     if rows:
         table(rows, header=("PREFIX", "KEYS", "SIZE", "SHARE", "WRITES"))
         say(f"… and {len(groups) - top:,} more" if groups[top:] else "")
-    say(f"{count(keys, 'key')} with {size(live)}, read from {member}.")
+    say(f"{count(keys, 'key')} with {rounded(live)}, read from {member}.")
     if said and not prefix:
         history, free = max(said.in_use - live, 0), said.size - said.in_use
-        parts = f"{size(history)} of old revisions and overhead, {size(free)} free"
-        say(f"Its file has {size(said.size)} of {size(said.quota)}: {parts}.")
+        parts = f"{rounded(history)} of old revisions and overhead, {rounded(free)} free"
+        say(f"Its file has {rounded(said.size)} of {rounded(said.quota)}: {parts}.")
         for purpose, words in _advice(health, said, live):
             say(f"{purpose}: ", Styled(clusters.typed(kube, health.cluster, *words), BOLD))
 

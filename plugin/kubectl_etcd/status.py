@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, defects_of, running_version
 from etcd_operator.resources.ownership import CLUSTER_UID
+from etcd_operator.resources.quantity import rounded
 from kubectl_etcd import clusters
 from kubectl_etcd import health as healths
 from kubectl_etcd.errors import ApiError
 from kubectl_etcd.findings import findings
 from kubectl_etcd.terminal import BAD, BOLD, DIM, GOOD, WARN, Part, Styled, document, say, table, warn
-from kubectl_etcd.units import age, count, size
+from kubectl_etcd.units import age, count
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -182,7 +183,7 @@ def _database(health: Health) -> Part:
     if fullest is None:
         return "unknown: no member has answered"
     share = fullest.size / fullest.quota
-    words = f"{size(fullest.size)} of {size(fullest.quota)} ({share:.0%}), {size(fullest.in_use)} in use"
+    words = f"{rounded(fullest.size)} of {rounded(fullest.quota)} ({share:.0%}), {rounded(fullest.in_use)} in use"
     return Styled(words, WARN) if share >= _NEARLY_FULL else words
 
 
@@ -203,7 +204,7 @@ def _member_row(member: Member) -> tuple[Part, ...]:
         Styled("leader", BOLD) if member.leader and member.healthy else "voter" if member.voter else "joining",
         member.node or "-",
         member.version or "-",
-        size(said.size) if said else "-",
+        rounded(said.size) if said else "-",
         str(said.revision) if said else "-",
         Styled(member.message, BAD) if member.message else Styled("healthy", GOOD) if said else "last reported healthy",
     )

@@ -1,4 +1,4 @@
-"""Times, durations and sizes as people read and write them."""
+"""Times, durations and counts as people read and write them."""
 
 from __future__ import annotations
 
@@ -46,12 +46,6 @@ def moment(text: str, now: datetime) -> datetime:
         written = time.isoformat()
         raise PluginError(f'"{text}" has no time zone: write {written}Z for UTC, or with an offset, {written}+01:00')
     return time.astimezone(UTC)
-
-
-def size(number: int) -> str:
-    """Return a number of bytes, such as 1.3Gi."""
-    power = min(max(number.bit_length() - 1, 0) // 10, 4)
-    return f"{number / 1024**power:.1f}{'KMGT'[power - 1]}i" if power else f"{number}B"
 
 
 def count(number: int, noun: str) -> str:

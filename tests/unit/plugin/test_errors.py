@@ -7,13 +7,12 @@ import pytest
 
 from kubectl_etcd import etcdctl, kube
 from kubectl_etcd.errors import ApiError, ForbiddenError, PluginError
-from kubectl_etcd.exchange import Response
 from tests.unit.plugin.recorded import FIRST, FakeKube, a_health, objects
 
 
 def test_an_invalid_spec_is_not_reported_as_a_failed_change(monkeypatch):
     status = {"reason": "Invalid", "message": '"orders" is invalid: spec.replicas: use 1, 3, 5 or 7'}
-    monkeypatch.setattr(kube, "exchange", lambda *_, **__: Response(422, None, json.dumps(status).encode()))
+    monkeypatch.setattr(kube.Kube, "_send", lambda *_: (422, json.dumps(status).encode()))
     server = kube.Kube(SimpleNamespace(socket=str), timeout=None, lease="")
     with pytest.raises(ApiError) as rejection:
         server.patch("etcdclusters", objects()["EtcdCluster"], {"spec": {"replicas": 2}}, dry_run=True)

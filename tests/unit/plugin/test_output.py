@@ -8,9 +8,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kubectl_etcd import early, terminal
+from kubectl_etcd import terminal
 from kubectl_etcd.__main__ import run
-from kubectl_etcd.kubectl import Kubectl
 from kubectl_etcd.redact import etcd_log, operator_log, redacted
 from tests.unit.plugin.recorded import objects
 
@@ -108,15 +107,6 @@ def test_help_imports_nothing_that_is_slow():
     )
     assert "what-if" in done.stdout
     assert {"etcd_operator", "yaml", "http.client", "cryptography", "subprocess"}.isdisjoint(done.stdout.split())
-
-
-def test_a_kubectl_that_was_started_with_other_flags_is_never_used(monkeypatch):
-    flags, namespace = early.guess(["--context", "prod", "status", "orders", "--namespace=shop", "--kubeconfig=a=b"])
-    assert (flags, namespace) == (["--kubeconfig=a=b", "--context=prod"], "shop")
-    started = Kubectl(flags, namespace)
-    monkeypatch.setattr(early, "_started", [started])
-    assert (early.take(flags[:1], "shop"), early.take(flags, None)) == (None, None)
-    assert early.take(flags, "shop") is started
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from kubectl_etcd import early, etcdctl, why
+from kubectl_etcd import etcdctl, why
 from tests.unit.plugin.recorded import DOWN, FIRST, FakeKube, a_health, objects
 
 PLUGIN = (sys.executable, "-m", "kubectl_etcd", "status", "-n", "shop")
@@ -43,14 +43,6 @@ def test_a_signal_ends_the_proxy_and_removes_its_folder(number, tmp_path):
 
 def test_a_member_in_the_status_is_never_an_option_of_kubectl():
     assert "pod/--server=x" in etcdctl.command(FakeKube(), a_health(), "--server=x", local=False)
-
-
-def test_the_password_for_etcdctl_is_not_passed_to_kubectl(monkeypatch):
-    started = []
-    monkeypatch.setattr(early, "guess", lambda arguments: started.append(arguments) or ([], "shop"))
-    monkeypatch.setenv("PATH", "")
-    early.start(["ctl", "orders", "--", "--user", "root:hunter2", "endpoint", "status"])
-    assert started == []
 
 
 def test_a_port_that_needs_no_certificate_gets_a_warning(capsys, monkeypatch):
