@@ -26,7 +26,6 @@ from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.kube.client import READ_TIMEOUT, connect
 from etcd_operator.kube.errors import KubeError
 from etcd_operator.kube.fence import FencedKube
-from etcd_operator.observe.access import Access
 from etcd_operator.observe.in_place import is_wanted
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.events import Recorder
@@ -35,7 +34,7 @@ from etcd_operator.runtime.leading import exit_if_slow, lead
 from etcd_operator.runtime.lease import Leadership
 from etcd_operator.runtime.lease_thread import LeaseThread
 from etcd_operator.runtime.metrics import Metrics
-from etcd_operator.runtime.turns import Turns
+from etcd_operator.runtime.slots import Slots
 from etcd_operator.runtime.watches import is_unfinished, watch
 from etcd_operator.runtime.workers import Key, Workers
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
@@ -153,7 +152,7 @@ def _workers(
     kube: KubeClient, lease: LeaseThread, ever: HighestRevisions, settings: Settings, metrics: Metrics, identity: str
 ) -> dict[Kind, Workers]:
     fenced = FencedKube(kube, remaining=lease.remaining)
-    recorder, turns = Recorder(fenced, identity), Turns[Key]()
+    recorder, slots = Recorder(fenced, identity), Slots[Key]()
 
     def cluster(namespace: str, name: str) -> ClusterReconciler:
         return ClusterReconciler(
@@ -167,7 +166,7 @@ def _workers(
             remaining=lease.remaining,
             memory=LastKnownState(ever),
             cluster_domain=settings.cluster_domain,
-            access=Access(settings.operator_namespace or settings.lease_namespace),
+            operator_namespace=settings.operator_namespace or settings.lease_namespace,
         )
 
     def backup(namespace: str, name: str) -> BackupReconciler:
@@ -181,7 +180,7 @@ def _workers(
     def user(namespace: str, name: str) -> UserReconciler:
         return UserReconciler(kube=fenced, recorder=recorder, metrics=metrics, namespace=namespace, name=name)
 
-    common: Any = {"namespaces": settings.namespaces, "metrics": metrics, "turns": turns}
+    common: Any = {"namespaces": settings.namespaces, "metrics": metrics, "slots": slots}
     return {
         Kind.CLUSTER: Workers(fenced, Kind.CLUSTER, start=cluster, retain_only=ever.retain_only, **common),
         Kind.BACKUP: Workers(fenced, Kind.BACKUP, start=backup, wanted=is_unfinished, resync=BACKUP_RESYNC, **common),

@@ -26,13 +26,13 @@ from botocore.config import Config
 from e2e.bench.process import follow_peak_rss_mib
 from e2e.bench.results import Goal, Result, Run, median_of, ratio
 from e2e.cluster import binaries
+from e2e.support import etcd_process, seaweedfs, store_faults
+from e2e.support.agent_command import PROGRAM, environment
 from e2e.support.writer import Writer
 from etcd_backup.errors import StoreError
 from etcd_backup.store.location import Location
 from etcd_operator.etcd import rpc_pb2
 from etcd_operator.etcd.client import Endpoint
-from tests.integration.backup import etcd_process, faults, seaweedfs
-from tests.integration.backup.command import PROGRAM, environment
 
 MIB = 1024 * 1024
 SIZE = int(os.environ.get("BACKUP_BENCH_MIB", "1024"))
@@ -247,11 +247,11 @@ def _under_load(runs: int) -> Result:
 def _slow_store(runs: int) -> Result:
     """Save to a store that accepts one byte per second. Meanwhile etcd can't reuse pages of its database."""
     ours, baseline = list[Run](), list[Run]()
-    with _setup() as setup, faults.between(int(str(setup.store.endpoint_url).rpartition(":")[2])) as proxy:
+    with _setup() as setup, store_faults.between(int(str(setup.store.endpoint_url).rpartition(":")[2])) as proxy:
         endpoint = Endpoint("m0", setup.etcd.endpoints[0].removeprefix("http://"), None)
         slow = replace(setup, store=replace(setup.store, endpoint_url=f"http://127.0.0.1:{proxy.port}"))
         for number in range(runs):
-            proxy.inject("UploadPart", repeat(faults.Fault.ENDLESS))
+            proxy.inject("UploadPart", repeat(store_faults.Fault.ENDLESS))
             before = setup.database_mib()
             with _load(endpoint, writes=MANY_WRITES) as writer:
                 saved = slow.save(f"run-{number}", ENCRYPTED, exit_code=StoreError.exit_code)

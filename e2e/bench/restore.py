@@ -27,8 +27,10 @@ from e2e.bench.secret import tls
 from e2e.bench.stages import RESTORE, WATCHED, stage_times
 from e2e.bench.subjects import TIMEOUT, VOTERS, create_hand_written, our_manifest
 from e2e.cluster import binaries
+from e2e.support import etcd_process
 from e2e.support.kube import Json, Kind
 from e2e.support.namespaces import Namespaces
+from e2e.support.ports import free_ports
 from e2e.support.store import BUCKET, KEYS, NAME, PORT, Store
 from e2e.support.waiting import eventually
 from e2e.support.watch import Watch
@@ -36,8 +38,6 @@ from etcd_backup.store.location import Location
 from etcd_operator.etcd.client import Endpoint
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.resources.names import CLIENT_PORT
-from tests.integration.backup import etcd_process
-from tests.integration.ports import free_ports
 
 SMALL: Final = 64
 """The size of the small database, in MiB."""

@@ -19,12 +19,11 @@ from deploy.render import OBSERVABILITY, OLDEST_KUBERNETES, STACK
 from e2e.bench.process import cpu_seconds, peak_rss_mib
 from e2e.cluster import binaries
 from e2e.cluster.commands import output
-from e2e.support import prometheus_process
+from e2e.support import etcd_process, prometheus_process
 from e2e.support.kube import Json
 from e2e.support.prometheus_process import Server, fetch, relabelings, serving
 from e2e.support.writer import Writer
 from etcd_operator.etcd.client import Endpoint
-from tests.integration.backup import etcd_process
 
 CLUSTERS = (10, 50, 200)
 MEMBERS = 3

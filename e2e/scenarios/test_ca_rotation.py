@@ -9,6 +9,7 @@ from cryptography import x509
 
 from e2e.support import tls
 from e2e.support.backups import back_up
+from e2e.support.certificates import foreign
 from e2e.support.etcd import Etcd
 from e2e.support.guarantees import writing
 from e2e.support.kube import Kind, KubeError
@@ -18,7 +19,6 @@ from e2e.support.store import Store
 from e2e.support.waiting import eventually
 from etcd_operator.etcd.errors import UnreachableError
 from etcd_operator.resources.names import CLIENT_PORT
-from tests.unit.pki.certificates import foreign
 
 
 def _data(orders, name):

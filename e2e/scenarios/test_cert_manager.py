@@ -11,6 +11,7 @@ from cryptography import x509
 
 from e2e.cluster.local import LocalCluster
 from e2e.support import cert_manager, tls
+from e2e.support.certificates import foreign
 from e2e.support.clusters import manifest
 from e2e.support.etcd import Etcd
 from e2e.support.guarantees import writing
@@ -19,7 +20,6 @@ from e2e.support.rotation import awaits_confirmation, complete_rotation
 from e2e.support.service import service
 from e2e.support.waiting import eventually
 from etcd_operator.resources.names import CLIENT_PORT
-from tests.unit.pki.certificates import foreign
 
 GUIDE = Path(__file__).parents[2] / "docs" / "guides" / "own-ca.md"
 OWN_CA, OWN_SERVER = re.findall(r"```yaml\n(.*?)```", GUIDE.read_text(), re.DOTALL)

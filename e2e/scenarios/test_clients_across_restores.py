@@ -4,6 +4,8 @@ from functools import partial
 
 import pytest
 
+from e2e.support import restored_apiserver
+from e2e.support.apiserver import ApiServer
 from e2e.support.application import watcher
 from e2e.support.backups import back_up
 from e2e.support.clusters import VERSION, EtcdCluster
@@ -13,8 +15,6 @@ from e2e.support.restores import EtcdRestore
 from e2e.support.service import service
 from e2e.support.store import Store
 from e2e.support.waiting import eventually
-from tests.integration import restored_apiserver
-from tests.integration.apiserver import ApiServer
 
 
 @pytest.fixture(scope="module")

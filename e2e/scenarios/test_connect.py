@@ -13,8 +13,8 @@ from e2e.cluster.pki import token_key_pair
 from e2e.support.clusters import VERSION, EtcdCluster
 from e2e.support.examples import Application, compile_go, examples, install_python_clients
 from e2e.support.kube import Kind
+from e2e.support.ports import free_ports
 from e2e.support.waiting import eventually
-from tests.integration.ports import free_ports
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can reach Services, and mount files")
 

@@ -4,6 +4,8 @@ import base64
 
 import pytest
 
+from e2e.support.apiserver import ApiServer
+from e2e.support.apiserver import RefusedError as RefusedByApiServer
 from e2e.support.damage import Volume
 from e2e.support.etcd import Etcd
 from e2e.support.guarantees import writing
@@ -24,8 +26,6 @@ from e2e.support.service import service
 from e2e.support.waiting import eventually
 from etcd_operator.resources.secret import MINIMUM_REVISION
 from etcd_operator.resources.start_options import USUAL
-from tests.integration.apiserver import ApiServer
-from tests.integration.apiserver import RefusedError as RefusedByApiServer
 
 
 def _sizes(orders):

@@ -11,10 +11,10 @@ from e2e.support.clusters import VERSION, EtcdCluster
 from e2e.support.kube import Kind, Kube
 from e2e.support.namespaces import Namespaces
 from e2e.support.operator import Operator
+from e2e.support.versions import each_etcd
 from e2e.support.waiting import eventually, throughout
 from etcd_operator.etcd.client import Status
 from etcd_operator.resources.names import CLIENT_PORT, PEER_PORT
-from tests.versions import each_etcd
 
 FOUR_LINES = """\
 apiVersion: etcd-operator.dev/v1alpha1

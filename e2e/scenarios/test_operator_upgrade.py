@@ -14,6 +14,7 @@ from e2e.support.invariants import has_exactly
 from e2e.support.kube import Kind
 from e2e.support.maintenance import MI, compact_all, defragmented, fill, last_round, request_defragmentation
 from e2e.support.operator import PREVIOUS_IMAGE
+from e2e.support.releases import FORMAT_1, RELEASES
 from e2e.support.restores import EtcdRestore, destroy_volumes
 from e2e.support.rotation import awaits_confirmation, complete_rotation, request_rotation
 from e2e.support.service import service
@@ -22,7 +23,6 @@ from e2e.support.users import EtcdUser
 from e2e.support.waiting import eventually
 from e2e.support.watch import Watch
 from e2e.support.writer import Writer
-from tests.releases.release import FORMAT_1, RELEASES
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 

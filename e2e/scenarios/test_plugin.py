@@ -8,13 +8,13 @@ from datetime import UTC, datetime
 import pytest
 
 from e2e.cluster import binaries
+from e2e.support.certificates import foreign
 from e2e.support.kube import Kind
 from e2e.support.maintenance import MI, fill
 from e2e.support.plugin import Plugin
 from e2e.support.restores import destroy_volumes
 from e2e.support.store import Store, secret
 from e2e.support.waiting import eventually
-from tests.unit.pki.certificates import foreign
 
 HOSTILE = "/evil\x1b]0;title\x07/"
 

@@ -10,6 +10,8 @@ import pyrage
 import pytest
 
 from e2e.cluster import Cluster
+from e2e.support import restored_apiserver
+from e2e.support.apiserver import ApiServer
 from e2e.support.backups import back_up
 from e2e.support.clusters import EtcdCluster, one_pod_per
 from e2e.support.etcdctl import etcdctl
@@ -24,8 +26,6 @@ from e2e.support.waiting import eventually
 from etcd_operator.resources.names import CLIENT_PORT
 from etcd_operator.resources.ownership import CLUSTER, SERVING
 from etcd_operator.resources.restore_pod import IDENTITY_KEY, RESTORES
-from tests.integration import restored_apiserver
-from tests.integration.apiserver import ApiServer
 
 IDENTITY = pyrage.x25519.Identity.generate()
 ENCRYPTION: Json = {"recipients": [str(IDENTITY.to_public())]}

@@ -10,6 +10,7 @@ import pytest
 
 from e2e.cluster import Cluster
 from e2e.cluster.waiting import until
+from e2e.support import etcd_process
 from e2e.support.application import watcher
 from e2e.support.clusters import VERSION, EtcdCluster, one_pod_per
 from e2e.support.invariants import all_members_have_the_same_data, has_exactly
@@ -17,7 +18,6 @@ from e2e.support.kube import Json, Kind, Kube
 from e2e.support.namespaces import Namespaces
 from e2e.support.store import BUCKET, Store
 from e2e.support.waiting import DEADLINE, eventually
-from tests.integration.backup import etcd_process
 
 QUOTA_MIB = 16
 

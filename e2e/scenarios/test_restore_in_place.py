@@ -6,6 +6,7 @@ from contextlib import contextmanager
 import pyrage
 import pytest
 
+from e2e.support import etcd_process
 from e2e.support.backups import back_up
 from e2e.support.clusters import EtcdCluster
 from e2e.support.etcd import Etcd
@@ -19,7 +20,6 @@ from e2e.support.waiting import eventually
 from e2e.support.watch import Watch
 from e2e.support.writer import Writer
 from etcd_operator.resources.restore_pod import IDENTITY_KEY
-from tests.integration.backup import etcd_process
 
 IDENTITY = pyrage.x25519.Identity.generate()
 NEWER_VERSION = "3.7.5"

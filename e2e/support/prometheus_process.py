@@ -13,9 +13,9 @@ import yaml
 
 from e2e.cluster import binaries
 from e2e.support.kube import Json
+from e2e.support.ports import free_ports
 from e2e.support.prometheus import Prometheus
 from e2e.support.waiting import eventually
-from tests.integration.ports import free_ports
 
 _NAMES = {"sourceLabels": "source_labels", "targetLabel": "target_label"}
 

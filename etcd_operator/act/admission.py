@@ -63,10 +63,10 @@ async def _require_assigned_ids(
     try:
         admitted = await kube.create(Kind.POD, namespace, renamed, dry_run=True)
     except Refused as second:
-        words = second.message.replace(_SUFFIX, "")
-        if words != refusal.message and not is_over_quota(second):
-            words = f"{words}; and with the default user: {refusal.message}"
-        raise Refused(words, code=second.code, reason=second.reason) from second
+        message = second.message.replace(_SUFFIX, "")
+        if message != refusal.message and not is_over_quota(second):
+            message = f"{message}; and with the default user: {refusal.message}"
+        raise Refused(message, code=second.code, reason=second.reason) from second
     if not has_ids(admitted):
         way = "set runAsUser, runAsGroup and fsGroup in pod.securityContext to IDs that the namespace allows"
         raise Refused(f"{refusal.message}; {way}", code=refusal.code, reason=refusal.reason)

@@ -45,8 +45,8 @@ class DryRuns:
             pass
         except Refused as refusal:
             if not fits_instead_of(refusal, old.admitted):
-                words = f"it keeps running, because its next Pod would be rejected: {refusal.message}"
-                raise Refused(words, code=refusal.code, reason=refusal.reason) from refusal
+                message = f"it keeps running, because its next Pod would be rejected: {refusal.message}"
+                raise Refused(message, code=refusal.code, reason=refusal.reason) from refusal
         ended = self.timer()
         self._slow = (successor, ended) if ended - started > SLOW else None
         return self._slow is None

@@ -6,11 +6,11 @@ import secrets
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from etcd_operator.act.auth import change_auth
 from etcd_operator.act.dry_runs import DryRuns
 from etcd_operator.act.execute import Executor
 from etcd_operator.act.maintenance import IncomparableError, compact, compare_hashes
 from etcd_operator.act.membership import CHANGE_WITHIN, MembershipExecutor
+from etcd_operator.act.users import change_auth
 from etcd_operator.api.certificates import DEFAULT_CLUSTER_DOMAIN
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.controllers.cluster_metrics import ClusterMetrics
@@ -18,13 +18,14 @@ from etcd_operator.etcd.fence import check_lease
 from etcd_operator.etcd.handshake import shake_hands
 from etcd_operator.format1 import cluster as format1
 from etcd_operator.observation.findings import Comparison
-from etcd_operator.observe.access import Access
 from etcd_operator.observe.backups import Backups
 from etcd_operator.observe.certificates import with_certificates
 from etcd_operator.observe.cluster import observe
 from etcd_operator.observe.history import History
+from etcd_operator.observe.network import with_policies
 from etcd_operator.observe.nodes import Nodes
 from etcd_operator.observe.restore import download_progress
+from etcd_operator.observe.users import UsersReader
 from etcd_operator.plan.check import ConflictingPlansError
 from etcd_operator.plan.model import Blocker, ChangeAuth, Compact, Create, Delete, LongStep, MoveLeader, Patch, Plan
 from etcd_operator.plan.planner import plan, with_choices
@@ -71,7 +72,8 @@ class ClusterReconciler(Reconciler["Observation"]):
     memory: LastKnownState = field(default_factory=LastKnownState)
     _nodes: Nodes = field(default_factory=Nodes)
     history: History = field(default_factory=History)
-    access: Access = field(default_factory=Access)
+    operator_namespace: str = ""
+    users: UsersReader = field(default_factory=UsersReader)
     _backups: Backups = field(default_factory=Backups)
     _dry_runs: DryRuns = field(init=False)
     _unsaved_nodes: dict[str, str] = field(default_factory=dict)
@@ -100,7 +102,8 @@ class ClusterReconciler(Reconciler["Observation"]):
             progress=self.progress,
             highest=self.memory.expected,
         )
-        observed = await self.access.read(self.kube, self.etcd, observed)
+        observed = await with_policies(self.kube, observed, self.operator_namespace)
+        observed = await self.users.read(self.kube, self.etcd, observed)
         observed = await with_certificates(self.kube, self.shake_hands, observed, self.cluster_domain)
         return replace(observed, findings=self.history.learn(observed, results))
 
@@ -122,7 +125,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             status=lambda blocked: format1.document(
                 stored, document.build(observed, decision, blocked=blocked, memory=self.memory)
             ),
-            notes=lambda blocked: events.notes(observed.cluster, decision, blocked, warnings(observed)),
+            events=lambda blocked: events.of_reconcile(observed.cluster, decision, blocked, warnings(observed)),
         )
 
     async def execute(self, observed: Observation, step: Step) -> None:
@@ -131,7 +134,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             await self._execute_long(observed, step)
             return
         if isinstance(step, ChangeAuth):
-            self.access.expire()
+            self.users.expire()
             await change_auth(self.etcd, observed, step, self.remaining)
             return
         if isinstance(step, MoveLeader):

@@ -13,7 +13,7 @@ from etcd_operator.api.backup import RestoreTests
 from etcd_operator.api.conditions import ConditionType
 from etcd_operator.etcd.client import CORRUPT, NO_SPACE
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.space import DAY
+from etcd_operator.plan.facts.defragmentation import DAY
 from etcd_operator.resources import admitted
 from etcd_operator.status import health
 from etcd_operator.status.backups import backup_health

@@ -10,13 +10,13 @@ from etcd_operator.api.times import timestamp
 from etcd_operator.api.user import UserReason
 from etcd_operator.kube.errors import NotFound
 from etcd_operator.observe import parse
-from etcd_operator.observe.access import parse_user
+from etcd_operator.observe.users import parse_user
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import ROTATE
 from etcd_operator.resources.users import secret_of
-from etcd_operator.runtime.events import Note
+from etcd_operator.runtime.events import Event
 from etcd_operator.runtime.reconcile import Decision, Reconciler
-from etcd_operator.status.access import LONGEST_NAME
+from etcd_operator.status.users import LONGEST_NAME
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -76,7 +76,7 @@ class UserReconciler(Reconciler[UserObservation]):
             blocked=(),
             requeue_after=REQUEUE_READY if _ready(status)["status"] == "True" else REQUEUE_WAITING,
             status=lambda _: status,
-            notes=lambda _: _notes(observed.status, status),
+            events=lambda _: _events(observed.status, status),
         )
 
     async def execute(self, observed: UserObservation, step: Step) -> None:
@@ -127,24 +127,24 @@ def _readiness(user: User, cluster: Cluster | None, entry: Json) -> tuple[UserRe
     if (entry.get("reason"), entry.get("generation")) != (UserReason.READY, user.generation) or not rotated:
         plan = cluster.status.get("plan", {})
         blocked = [f"can't {each['action']}: {each['message']}" for each in plan.get("blocked", ())]
-        own = [words for words in blocked if secret in words]
-        return UserReason.PENDING, f"waiting for {name}" + "".join(f": {words}" for words in (own or blocked)[:1])
+        own = [message for message in blocked if secret in message]
+        return UserReason.PENDING, f"waiting for {name}" + "".join(f": {message}" for message in (own or blocked)[:1])
     if not cluster.status["auth"].get("enabled"):
-        words = f"Secret {secret} works, but every client may do everything until {name} has spec.auth.enabled: true"
-        return UserReason.DISABLED, words
+        message = f"Secret {secret} works, but every client may do everything until {name} has spec.auth.enabled: true"
+        return UserReason.DISABLED, message
     return UserReason.READY, f"etcd has the user {entry['username']}, and Secret {secret} has its credentials"
 
 
-def _notes(old: Json, new: Json) -> list[Note]:
+def _events(old: Json, new: Json) -> list[Event]:
     """Return an event for each new warning, and for each new reason or user name once it isn't pending."""
     known = old.get("warnings", ())
     found = [
-        Note("Warning", each["reason"], "Warn", each["message"])
+        Event("Warning", each["reason"], "Warn", each["message"])
         for each in new.get("warnings", ())
         if each not in known
     ]
     ready, before = _ready(new), _ready(old)
     if ready["reason"] != UserReason.PENDING and ready["message"] != before.get("message"):
         kind = "Normal" if ready["status"] == "True" else "Warning"
-        found.append(Note(kind, ready["reason"], "SyncUsers", ready["message"]))
+        found.append(Event(kind, ready["reason"], "SyncUsers", ready["message"]))
     return found

@@ -9,7 +9,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_operator.observation.access import Policy, User
 from etcd_operator.observation.backups import (
     Backup,
     BackupJob,
@@ -21,9 +20,20 @@ from etcd_operator.observation.backups import (
 from etcd_operator.observation.certificates import Certificates
 from etcd_operator.observation.findings import Findings
 from etcd_operator.observation.members import Etcd, KnownRevision, MemberView
-from etcd_operator.observation.objects import Budget, Claim, Cluster, Node, Secret, Service, UnownedObject, places_of
+from etcd_operator.observation.objects import (
+    Budget,
+    Claim,
+    Cluster,
+    Node,
+    Policy,
+    Secret,
+    Service,
+    UnownedObject,
+    places_of,
+)
 from etcd_operator.observation.pod import Cause, Meta, Pod, Problem
 from etcd_operator.observation.unknown import Unauthorized, Unknown
+from etcd_operator.observation.users import User
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from etcd_operator.record.auth import AuthRecord, read_auth
 from etcd_operator.record.reported import Reported, read_reported
+from etcd_operator.record.users import AuthRecord, read_auth
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -150,3 +150,11 @@ def places_of(
     """Return the node and the zone of each member, "" if unknown."""
     names = tuple((pods[member].node or "") if member in pods else "" for member in members)
     return names, tuple(nodes[name].zone if name in nodes else "" for name in names)
+
+
+@dataclass(frozen=True, slots=True)
+class Policy:
+    """A NetworkPolicy of the cluster."""
+
+    meta: Meta
+    spec: Json

@@ -15,7 +15,7 @@ from etcd_operator.kube.errors import NotFound, Refused, ServerFailed
 from etcd_operator.observation.certificates import Certificates, Credential, Handshakes
 from etcd_operator.observe import parse
 from etcd_operator.observe.backups import backups_of
-from etcd_operator.resources.authorities import SECRET_LAG, awaits_confirmation, ca_names, read_authorities
+from etcd_operator.resources.ca import SECRET_LAG, awaits_confirmation, ca_names, read_authorities
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import CLIENT_PORT, PEER_PORT
 from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.untrusted import printable
 from etcd_operator.observation import Cause, Problem
-from etcd_operator.observe.corruption import corruption_reason
+from etcd_operator.observe.damage_messages import corruption_reason
 from etcd_operator.observe.remedies import FOR_MEMBERS, how_it_ended, remedy
 from etcd_operator.resources.pod import ETCD_CONTAINER, START_CHECK_CONTAINER, START_COMMAND, VERSION_CONTAINER
 from etcd_operator.startcheck.check import ExitCode, verdict_of
@@ -58,13 +58,13 @@ def container_problem(container: Json) -> Problem | None:
 def _end(container: str, ended: Json) -> str:
     """Return why a container exited, and for one of the operator's what to do."""
     cause = how_it_ended(ended)
-    words = f"{container} exited with {ended['exitCode']}" + (f": {cause}" if cause else "")
+    message = f"{container} exited with {ended['exitCode']}" + (f": {cause}" if cause else "")
     if container not in OWN_CONTAINERS:
-        return words
-    return words + (remedy(cause, FOR_MEMBERS) or f"; kubectl logs --previous -c {container} has its log")
+        return message
+    return message + (remedy(cause, FOR_MEMBERS) or f"; kubectl logs --previous -c {container} has its log")
 
 
-def _of_data(container: str, ended: Json, words: str) -> Problem | None:
+def _of_data(container: str, ended: Json, text: str) -> Problem | None:
     """Return what an exit says about the member's data.
 
     Only the start check can prove that it is gone, and only etcd's own messages that it is corrupt. If etcd can't be
@@ -76,9 +76,9 @@ def _of_data(container: str, ended: Json, words: str) -> Problem | None:
         return _verdict(message)
     if container != ETCD_CONTAINER:
         return None
-    if START_COMMAND in words and "no such file" in words.lower():
+    if START_COMMAND in text and "no such file" in text.lower():
         return Problem(Cause.VOLUME_CHECK_PENDING, "the link that starts etcd is missing on the volume")
-    if NOT_NAMED in words:
+    if NOT_NAMED in text:
         return Problem(Cause.VOLUME_CHECK_PENDING, "etcd finds no write-ahead log, and may not start without one")
     damaged = corruption_reason(message)
     return Problem(Cause.DATA_CORRUPTED, damaged) if damaged else None

@@ -61,14 +61,14 @@ def parse_restore_pod(body: Json) -> RestorePod:
     over = _ends(own)
     failed = [name for name, end in over.items() if end["exitCode"]]
     evicted = status.get("phase") == "Failed" and not failed
-    words = f"{status.get('reason', 'Failed')}: {status.get('message', '')}".rstrip(": ") if evicted else ""
+    message = f"{status.get('reason', 'Failed')}: {status.get('message', '')}".rstrip(": ") if evicted else ""
     done = bool(failed or evicted or _LAST & over.keys())
     ends_by = body["metadata"].get("deletionTimestamp")
     return RestorePod(
         meta=identity,
         spec_hash=identity.annotations.get(SPEC_HASH, ""),
         reports=restore_reports({name: report_of(end) for name, end in over.items()}),
-        error=container_error({"name": failed[0], "state": {"terminated": over[failed[0]]}}) if failed else words,
+        error=container_error({"name": failed[0], "state": {"terminated": over[failed[0]]}}) if failed else message,
         ended=_last_end(body, over) if done else None,
         succeeded=done and not (failed or evicted),
         problem=None if done else _problem(status, own),
@@ -107,8 +107,8 @@ def _last_end(body: Json, over: dict[str, Json]) -> datetime:
 
 def _problem(status: Json, own: dict[str, Json]) -> Problem | None:
     """Return what keeps the Pod from running."""
-    if words := unscheduled(status):
-        return Problem(Cause.UNSCHEDULABLE, words)
+    if text := unscheduled(status):
+        return Problem(Cause.UNSCHEDULABLE, text)
     for container in own.values():
         waiting = container.get("state", {}).get("waiting", {})
         reason, message = waiting.get("reason"), waiting.get("message", "")

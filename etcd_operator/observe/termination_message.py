@@ -33,10 +33,10 @@ def exit_reason(message: str) -> str:
     """Return the line of `message` that says why a container exited; empty if there is none."""
     lines = message.rstrip().splitlines()
     is_cut = len(message.encode(errors="replace")) >= KEPT and len(lines) > 1
-    words = _cause(lines[1:] if is_cut else lines)
-    if lines and (not words or words == lines[0].strip()) and (end := _END_OF_LONG_ERROR.search(lines[0])):
-        words = end[1]
-    return printable(words.replace("\t", " "))[:LONGEST]
+    text = _cause(lines[1:] if is_cut else lines)
+    if lines and (not text or text == lines[0].strip()) and (end := _END_OF_LONG_ERROR.search(lines[0])):
+        text = end[1]
+    return printable(text.replace("\t", " "))[:LONGEST]
 
 
 def _cause(lines: list[str]) -> str:

@@ -9,20 +9,21 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import may_remove_dead, needed_to_add, quorum
 from etcd_operator.observation import Cause, Unauthorized, Unknown
-from etcd_operator.plan.facts.auth import auth_blockers
-from etcd_operator.plan.facts.credentials import may_bootstrap, unusable_cas
-from etcd_operator.plan.facts.hashes import hash_blockers
+from etcd_operator.plan.facts.bootstrap import may_bootstrap
+from etcd_operator.plan.facts.ca import unusable_cas
+from etcd_operator.plan.facts.corruption import hash_blockers
+from etcd_operator.plan.facts.defragmentation import space_blockers
 from etcd_operator.plan.facts.images import wrong_images
 from etcd_operator.plan.facts.loss import loss
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.own_secrets import own_secret_blockers
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
-from etcd_operator.plan.facts.restarts import all_fail, not_ready_reason, too_large_database
 from etcd_operator.plan.facts.restore import restore_blockers
 from etcd_operator.plan.facts.rollback import rollback_blockers
+from etcd_operator.plan.facts.rollout import all_fail, not_ready_reason, too_large_database
 from etcd_operator.plan.facts.service import service_blockers
-from etcd_operator.plan.facts.space import space_blockers
 from etcd_operator.plan.facts.upgrade_backup import failed_backup, needs_backup
+from etcd_operator.plan.facts.users import auth_blockers
 from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.facts.volumes import volume_mismatch
 from etcd_operator.plan.facts.window import window_blockers
@@ -130,7 +131,7 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
 def _lost_nodes(state: ClusterState) -> str:
     """Return the voters' nodes that are down, in parentheses; empty if none is known to be."""
     found = {node.name: node.outage for name in state.record.voters if (node := state.observed.lost_node_of(name))}
-    return f" ({', '.join(words for _, words in sorted(found.items()))})" if found else ""
+    return f" ({', '.join(message for _, message in sorted(found.items()))})" if found else ""
 
 
 def _run_with_earlier_cas(state: ClusterState) -> bool:
@@ -340,8 +341,8 @@ def _of_member(state: ClusterState, member: str) -> Iterator[Blocker]:
         yield Blocker(what, _REASON[claim.problem.cause], f"claim {member}: {claim.problem.message}")
     elif pod is not None and pod.problem is not None:
         yield Blocker(action, _REASON[pod.problem.cause], pod.problem.message)
-    elif pod is not None and (words := not_ready_reason(state, pod)):
-        message = f"etcd is ready, but its Pod isn't: {words}"
+    elif pod is not None and (text := not_ready_reason(state, pod)):
+        message = f"etcd is ready, but its Pod isn't: {text}"
         yield Blocker(f"let clients reach {member}", BlockReason.INJECTED, message)
     if claim is not None and claim.meta.deleting and state.record.bootstrapped:
         message = (

@@ -23,7 +23,7 @@ from etcd_operator.plan.rules.corruption import compare_before_change, compare_h
 from etcd_operator.plan.rules.defragmentation import await_round, repair_no_space
 from etcd_operator.plan.rules.reconfiguration import reconfigure
 from etcd_operator.plan.rules.rollout import restart_next
-from etcd_operator.plan.rules.upgrades import prepare_downgrade
+from etcd_operator.plan.rules.versions import prepare_downgrade
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Meta
     from etcd_operator.pki import Profile
     from etcd_operator.record import MembershipRecord
-    from etcd_operator.record.auth import AuthRecord
+    from etcd_operator.record.users import AuthRecord
     from etcd_operator.resources.ca_change import Change, Start
     from etcd_operator.resources.kinds import Kind
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, assert_never
 
 from etcd_operator.api.restore import InPlacePhase
+from etcd_operator.plan.facts.corruption import is_expendable, is_suspect, outvoted
 from etcd_operator.plan.facts.data_state import may_have_data
-from etcd_operator.plan.facts.hashes import is_expendable, is_suspect, outvoted
 from etcd_operator.plan.facts.rollback import behind
 from etcd_operator.plan.holds import Operation
 from etcd_operator.plan.model import (

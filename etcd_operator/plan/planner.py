@@ -63,15 +63,15 @@ from etcd_operator.plan.backup_verdicts import with_backup_verdict
 from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.check import checked, combined
 from etcd_operator.plan.disruptions import disruptions
+from etcd_operator.plan.facts.ca_rotation import secrets_are_current
 from etcd_operator.plan.facts.rollback import with_rollback
-from etcd_operator.plan.facts.rotation import secrets_are_current
 from etcd_operator.plan.in_place.phases import restore_in_place
 from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
 from etcd_operator.plan.pins import with_pins
 from etcd_operator.plan.requests import with_waiting_requests
 from etcd_operator.plan.rollback import contain_rollback
-from etcd_operator.plan.rules.authorities import change_cas, concerns_certificates, renew_cas
 from etcd_operator.plan.rules.backups import back_up
+from etcd_operator.plan.rules.ca import change_cas, concerns_certificates, renew_cas
 from etcd_operator.plan.rules.certificates import keep_client_ca, write_secrets
 from etcd_operator.plan.rules.cleanup import clean_up
 from etcd_operator.plan.rules.data_state import keep_claims, with_data_states
@@ -92,8 +92,8 @@ from etcd_operator.plan.rules.restore import (
     select_backup,
 )
 from etcd_operator.plan.rules.retired import forget_abandoned, retire_volumes
-from etcd_operator.plan.rules.upgrades import set_version
 from etcd_operator.plan.rules.users import next_auth_record, sync_users
+from etcd_operator.plan.rules.versions import set_version
 from etcd_operator.plan.sizing import with_sizing
 from etcd_operator.plan.stalls import with_stall
 from etcd_operator.plan.state import ClusterState

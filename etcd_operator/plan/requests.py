@@ -6,11 +6,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
-from etcd_operator.plan.facts import space
+from etcd_operator.plan.facts import defragmentation
 from etcd_operator.plan.facts.volumes import volume_replacement_reason
 from etcd_operator.plan.holds import Operation, emergencies, hold
 from etcd_operator.plan.model import Blocker, Plan
-from etcd_operator.plan.rules.authorities import requested_rotations
+from etcd_operator.plan.rules.ca import requested_rotations
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -56,5 +56,5 @@ def _of_members(state: ClusterState) -> Iterator[tuple[str, tuple[Operation, ...
         state.changed_settings(pods[name]) for name in record.voters if name in pods
     ):
         yield "restart the members with the changed settings", (Operation.RESTART,)
-    if record.maintenance.running is not None or space.request(state):
+    if record.maintenance.running is not None or defragmentation.request(state):
         yield "defragment", (Operation.RESTART,)

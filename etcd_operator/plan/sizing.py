@@ -40,7 +40,7 @@ def _on_claims(observed: Observation) -> Sizing | None:
 def _has_served(record: MembershipRecord) -> bool:
     """Return whether clients have reached this EtcdCluster, also before an EtcdRestore."""
     replaces_one = record.in_place is not None and record.in_place.other.accepts_clients
-    return record.accepts_clients or replaces_one or bool(record.replaced)
+    return record.accepts_clients or replaces_one or bool(record.former_clusters)
 
 
 def _before_first_client(observed: Observation) -> Sizing:

@@ -46,8 +46,8 @@ def with_stall(observed: Observation, plan: Plan) -> Plan:
     if (plan.blocked and not causes) or observed.at - since < (WITH_CAUSE_AFTER if causes else _usual(observed, plan)):
         return plan
     waits = [] if plan.action is Action.BLOCKED else [plan.message]
-    words = "; ".join((*waits, *(causes or _members(observed))))
-    stall = Blocker("continue", BlockReason.STALLED, f"no progress since {since:%Y-%m-%d %H:%M:%S} UTC: {words}")
+    message = "; ".join((*waits, *(causes or _members(observed))))
+    stall = Blocker("continue", BlockReason.STALLED, f"no progress since {since:%Y-%m-%d %H:%M:%S} UTC: {message}")
     return replace(plan, blocked=(*plan.blocked, stall))
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.etcd.versions import knows_flag, parse_version, running_version
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.model import Plan
-from etcd_operator.resources.authorities import read_authorities
+from etcd_operator.resources.ca import read_authorities
 from etcd_operator.resources.data_state import DataState, state_in
 from etcd_operator.resources.names import SUFFIX_ALPHABET, SUFFIX_LENGTH, Identity, member_name, member_of, peer_url
 from etcd_operator.resources.pod import tag
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Observation, Pod
     from etcd_operator.plan.model import Step
     from etcd_operator.record import MembershipRecord
-    from etcd_operator.resources.authorities import Authorities
+    from etcd_operator.resources.ca import Authorities
     from etcd_operator.resources.pod import OperatorImage
 
 

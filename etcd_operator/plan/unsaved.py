@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.plan.check import checked
-from etcd_operator.plan.facts.credentials import may_bootstrap
+from etcd_operator.plan.facts.bootstrap import may_bootstrap
 from etcd_operator.plan.facts.rollback import with_rollback
 from etcd_operator.plan.model import Create, Delete, Patch, Plan, WriteSecret
 from etcd_operator.plan.planner import enable_traffic

@@ -48,7 +48,7 @@ class MembershipRecord:
     `restore` is None if the cluster started empty. `no_backup_at` is then where the store had no backup, empty if none
     was requested. `replaces` are the UIDs of earlier clusters with this name.
 
-    A restore `in_place` ends with another record, which lists the `replaced` clusters, oldest first. `abandoned` are
+    A restore `in_place` ends with another record, which lists the `former_clusters`, oldest first. `abandoned` are
     members and their nodes, on which no kubelet has confirmed that they have stopped. `rollback` is the last one.
     """
 
@@ -66,7 +66,7 @@ class MembershipRecord:
     no_backup_at: str = ""
     replaces: tuple[str, ...] = ()
     in_place: InPlace | None = None
-    replaced: tuple[Replaced, ...] = ()
+    former_clusters: tuple[Replaced, ...] = ()
     abandoned: tuple[tuple[str, str], ...] = ()
     rollback: Rollback | None = None
     maintenance: Maintenance = field(default_factory=Maintenance)
@@ -102,7 +102,7 @@ class MembershipRecord:
     @property
     def versions(self) -> frozenset[str]:
         """The versions of etcd that Pods may be created with, also by an EtcdRestore."""
-        own = (self.target_version, self.previous_version, *(each.version for each in self.replaced))
+        own = (self.target_version, self.previous_version, *(each.version for each in self.former_clusters))
         return frozenset(filter(None, (*own, *(() if self.in_place is None else self.in_place.other.versions))))
 
     @property

@@ -44,7 +44,7 @@ def read_record(status: Json) -> MembershipRecord:
         no_backup_at=saved.get("noBackupAt", ""),
         replaces=tuple(saved.get("replaces", ())),
         in_place=_in_place(status["inPlace"]) if "inPlace" in status else None,
-        replaced=tuple(
+        former_clusters=tuple(
             Replaced(int(each["clusterID"], 16), each["restoreUID"], each["version"], each["lastRevision"])
             for each in saved.get("replaced", ())
         ),
@@ -124,7 +124,7 @@ def _membership_status(record: MembershipRecord) -> Json:
                 "version": each.version,
                 "lastRevision": each.last_revision,
             }
-            for each in record.replaced
+            for each in record.former_clusters
         ],
         "abandoned": [{"member": member, "node": node} for member, node in record.abandoned],
         "rollback": record.rollback and rollback_status(record.rollback),

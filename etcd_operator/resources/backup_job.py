@@ -207,7 +207,7 @@ def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSetting
         yield from (f"--replaces={uid}" for uid in cluster.record.replaces)
         if cluster.record.restore.volume is None:
             yield f"--restored-from={cluster.record.restore.path}"
-    yield from (f"--replaces-cluster-id={hex_id(each.cluster_id)}" for each in cluster.record.replaced)
+    yield from (f"--replaces-cluster-id={hex_id(each.cluster_id)}" for each in cluster.record.former_clusters)
     yield f"--endpoints={','.join(members)}"
     yield f"--timeout={duration_text(settings.timeout)}"
     yield f"--context={json.dumps({'spec': observed.cluster_spec}, separators=(',', ':'))}"

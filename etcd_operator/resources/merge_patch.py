@@ -8,9 +8,14 @@ if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
 
 
-def merge_patch(present: Json, wanted: Json) -> Json:
-    """Return the merge patch after which an object has exactly what is wanted."""
-    patch: Json = dict.fromkeys(present.keys() - wanted.keys())
-    for key, value in wanted.items():
-        patch[key] = merge_patch(present.get(key) or {}, value) if isinstance(value, dict) else value
-    return patch
+def merge_patch(old: Json, new: Json) -> Json:
+    """Return the merge patch that turns `old` into `new`; empty if they are equal."""
+    changes: Json = {key: None for key in old if key not in new}
+    for key, value in new.items():
+        before = old.get(key)
+        if isinstance(value, dict) and isinstance(before, dict):
+            if deeper := merge_patch(before, value):
+                changes[key] = deeper
+        elif value != before or key not in old:
+            changes[key] = value
+    return changes

@@ -29,7 +29,7 @@ log = structlog.get_logger()
 
 
 @dataclass(frozen=True, slots=True)
-class Note:
+class Event:
     """An event to write."""
 
     type: str
@@ -38,37 +38,37 @@ class Note:
     text: str
 
 
-def notes(
+def of_reconcile(
     cluster: Cluster, plan: Plan, blocked: tuple[Blocker, ...], warnings: Iterable[StatusWarning] = ()
-) -> list[Note]:
+) -> list[Event]:
     """Return events for changes that the saved status doesn't show yet, so that no replica writes one twice."""
     saved = cluster.status.get("plan", {})
-    found: list[Note] = []
+    found: list[Event] = []
     changes = plan.steps or plan.record != cluster.record
     if changes and saved.get("message") != plan.message:
-        found.append(Note("Normal", str(plan.action), str(plan.action), plan.message))
+        found.append(Event("Normal", str(plan.action), str(plan.action), plan.message))
     old = [entry["message"] for entry in cluster.status.get("warnings", ())]
-    found += [Note("Warning", new.reason, "Warn", new.message) for new in warnings if new.message not in old]
-    return found + _blocked_notes(cluster, blocked)
+    found += [Event("Warning", new.reason, "Warn", new.message) for new in warnings if new.message not in old]
+    return found + _blocked_events(cluster, blocked)
 
 
-def _blocked_notes(cluster: Cluster, blocked: Iterable[Blocker]) -> list[Note]:
+def _blocked_events(cluster: Cluster, blocked: Iterable[Blocker]) -> list[Event]:
     """Return an event for each entry of `blocked` that isn't in the saved status."""
     known = {(block["action"], block["reason"]) for block in cluster.status.get("plan", {}).get("blocked", ())}
     return [
-        Note("Warning", str(block.reason), "Blocked", f"can't {block.action}: {block.message}")
+        Event("Warning", str(block.reason), "Blocked", f"can't {block.action}: {block.message}")
         for block in blocked
         if (block.action, str(block.reason)) not in known
     ]
 
 
-def unsaved(why: str) -> Note:
+def unsaved(why: str) -> Event:
     """Return a warning that the status is out of date because it can't be saved. `why` is the API server's message."""
     text = (
         f"The status can't be saved, so it shows an older state: {why}. Until then, the operator only repairs the "
         "Pods, Services and certificates of existing members."
     )
-    return Note("Warning", "StatusNotSaved", "SaveStatus", text)
+    return Event("Warning", "StatusNotSaved", "SaveStatus", text)
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,23 +78,23 @@ class Recorder:
     kube: Kube
     instance: str
 
-    async def write(self, kind: Kind, namespace: str, meta: Meta, note: Note) -> None:
-        """Write `note` as an event for the object with this `meta`."""
+    async def write(self, kind: Kind, namespace: str, meta: Meta, event: Event) -> None:
+        """Write `event` as an event for the object with this `meta`."""
         try:
-            await self.kube.create(Kind.EVENT, namespace, self._body(kind, namespace, meta, note))
+            await self.kube.create(Kind.EVENT, namespace, self._body(kind, namespace, meta, event))
         except KubeError as error:
-            log.warning("an event could not be written", reason=note.reason, error=str(error))
+            log.warning("an event could not be written", reason=event.reason, error=str(error))
 
-    def _body(self, kind: Kind, namespace: str, meta: Meta, note: Note) -> Json:
+    def _body(self, kind: Kind, namespace: str, meta: Meta, event: Event) -> Json:
         return {
             "apiVersion": Kind.EVENT.value.api_version,
             "kind": Kind.EVENT.value.kind,
             "metadata": {"name": f"{meta.name}.{secrets.token_hex(8)}", "namespace": namespace},
             "eventTime": datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ"),
-            "type": note.type,
-            "reason": note.reason,
-            "action": note.action,
-            "note": note.text.encode()[:NOTE_LIMIT].decode(errors="ignore"),
+            "type": event.type,
+            "reason": event.reason,
+            "action": event.action,
+            "note": event.text.encode()[:NOTE_LIMIT].decode(errors="ignore"),
             "reportingController": CONTROLLER,
             "reportingInstance": self.instance,
             "regarding": {

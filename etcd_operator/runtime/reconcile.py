@@ -31,12 +31,12 @@ from etcd_operator.plan.model import (
 )
 from etcd_operator.plan.step_names import ALL_MEMBERS, described, key_of, object_of
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.merge_patch import merge_patch
 from etcd_operator.resources.services import refusal_remedy
 from etcd_operator.runtime import events
 from etcd_operator.runtime.backoff import Backoff
 from etcd_operator.runtime.calls import ANSWER_WITHIN, Calls
 from etcd_operator.runtime.status_writer import StatusWriter
-from etcd_operator.status.document import patch
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from etcd_operator.kube.port import Kube
     from etcd_operator.observation import Meta
     from etcd_operator.plan.model import Step
-    from etcd_operator.runtime.events import Note, Recorder
+    from etcd_operator.runtime.events import Event, Recorder
     from etcd_operator.runtime.metrics import Metrics
 
 REPORT_AGAIN = 1800.0
@@ -67,7 +67,7 @@ def _now() -> datetime:
 class Decision:
     """The result of planning: the steps, the blockers, and when to reconcile next (in seconds).
 
-    `meta` and `saved` are the object's metadata and status as they were read. `status` and `notes` return the new
+    `meta` and `saved` are the object's metadata and status as they were read. `status` and `events` return the new
     status and the events, given everything that is blocked. That includes what the API server or etcd rejected.
     """
 
@@ -77,7 +77,7 @@ class Decision:
     blocked: tuple[Blocker, ...]
     requeue_after: float
     status: Callable[[tuple[Blocker, ...]], Json]
-    notes: Callable[[tuple[Blocker, ...]], list[Note]]
+    events: Callable[[tuple[Blocker, ...]], list[Event]]
 
 
 @dataclass(kw_only=True)
@@ -98,8 +98,8 @@ class Reconciler(ABC, Generic[Observed]):
     _backoff: Backoff = field(default_factory=Backoff)
     _status: StatusWriter = field(default_factory=StatusWriter)
     _steps: Calls[tuple[str, str], bool] = field(default_factory=Calls)
-    _events: Calls[Note, None] = field(default_factory=Calls)
-    _reported: frozenset[Note] = frozenset()
+    _events: Calls[Event, None] = field(default_factory=Calls)
+    _reported: frozenset[Event] = frozenset()
     _reported_since: float = 0.0
 
     @property
@@ -147,7 +147,7 @@ class Reconciler(ABC, Generic[Observed]):
         status = decision.status(blocked)
         saved = await self._save_status(decision, status)
         self.report(observed, status, saved=saved)
-        self._write_events(decision, decision.notes(blocked) if saved else self._unsaved_notes(decision, blocked))
+        self._write_events(decision, decision.events(blocked) if saved else self._unsaved_events(decision, blocked))
         done = await self._act(observed, decision.steps if saved or restricted else ())
         if done or (saved and stale):
             return 0.0
@@ -166,7 +166,7 @@ class Reconciler(ABC, Generic[Observed]):
 
     async def _save_status(self, decision: Decision, status: Json) -> bool:
         """Save the status before the first step, so that the next reconcile can continue after a crash."""
-        changes = patch(decision.saved, status)
+        changes = merge_patch(decision.saved, status)
         return await self._status.save(self.kube, self.kind, self.namespace, decision.meta, changes, self.timer)
 
     def _unanswered(self) -> Iterator[Blocker]:
@@ -177,22 +177,22 @@ class Reconciler(ABC, Generic[Observed]):
             if (what := described(key)) not in known and key[1] != ALL_MEMBERS:
                 yield Blocker(what, BlockReason.API_SERVER, message)
 
-    def _unsaved_notes(self, decision: Decision, blocked: tuple[Blocker, ...]) -> list[Note]:
+    def _unsaved_events(self, decision: Decision, blocked: tuple[Blocker, ...]) -> list[Event]:
         """Return the events while the status can't be saved. Nothing else shows which of them were already written."""
         now = self.timer()
         if now - self._reported_since >= REPORT_AGAIN:
             self._reported, self._reported_since = frozenset(), now
         why = self._status.why(now)
-        found = [*([] if why is None else [events.unsaved(why)]), *decision.notes(blocked)]
-        new = [note for note in found if note.type == "Warning" and note not in self._reported]
+        found = [*([] if why is None else [events.unsaved(why)]), *decision.events(blocked)]
+        new = [event for event in found if event.type == "Warning" and event not in self._reported]
         self._reported |= frozenset(new)
         return new
 
-    def _write_events(self, decision: Decision, notes: Iterable[Note]) -> None:
-        for note in notes:
-            if note not in self._events:
-                write = self.recorder.write(self.kind, self.namespace, decision.meta, note)
-                self._events.start(note, write, self.timer())
+    def _write_events(self, decision: Decision, found: Iterable[Event]) -> None:
+        for event in found:
+            if event not in self._events:
+                write = self.recorder.write(self.kind, self.namespace, decision.meta, event)
+                self._events.start(event, write, self.timer())
 
     async def _act(self, observed: Observed, steps: Iterable[Step]) -> bool:
         """Carry out the steps that are due, in parallel. Returns whether any of them changed something.

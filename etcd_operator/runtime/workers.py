@@ -18,7 +18,7 @@ import structlog
 from etcd_operator.cancellation import cancellable, deadline, finish, stop
 from etcd_operator.kube.errors import KubeError, NotFound
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.runtime.turns import Turns
+from etcd_operator.runtime.slots import Slots
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container
@@ -41,7 +41,7 @@ RESYNC = 30.0
 ROUTINE = 5.0
 """A reconcile that requests the next one after this many seconds or more has nothing to do."""
 
-ROUTINE_LOOKS = 50.0
+RESYNCS_PER_SECOND = 50.0
 """Routine reconciles per second for all clusters together. Each takes about 12 ms of CPU time."""
 
 Key = tuple[Kind, str, str]
@@ -77,7 +77,7 @@ class Workers:
     """The workers for all objects of one kind, while this replica leads.
 
     `wanted` returns whether a listed object needs a worker. `retain_only` is called with the UIDs of all objects after
-    each complete list, to drop data about deleted ones. `turns` may be shared with other kinds.
+    each complete list, to drop data about deleted ones. `slots` may be shared with other kinds.
     """
 
     def __init__(
@@ -90,7 +90,7 @@ class Workers:
         metrics: Metrics,
         wanted: Callable[[Json], bool] = lambda _: True,
         retain_only: Callable[[Container[str]], None] = lambda _: None,
-        turns: Turns[Key] | None = None,
+        slots: Slots[Key] | None = None,
         resync: float = RESYNC,
     ) -> None:
         self._kube = kube
@@ -103,7 +103,7 @@ class Workers:
         self._retain_only = retain_only
         self._workers: dict[tuple[str, str], _Worker] = {}
         self._tasks: set[asyncio.Task[None]] = set()  # also those of workers that are closing
-        self._turns = Turns[Key]() if turns is None else turns
+        self._slots = Slots[Key]() if slots is None else slots
         self._leading = False
 
     def wake(self, namespace: str, name: str, *, changed: bool = True) -> None:
@@ -122,7 +122,7 @@ class Workers:
         worker.wake.set()
         if changed:
             worker.urgent = True
-            self._turns.hurry((self._kind, namespace, name))
+            self._slots.hurry((self._kind, namespace, name))
 
     async def lead(self) -> None:
         """Run the workers until cancelled. All of them have ended when this returns."""
@@ -170,7 +170,7 @@ class Workers:
                 worker = self._workers[namespace, name]
                 wake = worker.wake
                 try:
-                    async with self._turns.take((self._kind, namespace, name), urgent=worker.urgent):
+                    async with self._slots.take((self._kind, namespace, name), urgent=worker.urgent):
                         wake.clear()
                         worker.urgent = False
                         delay = await self._timed(reconciler, namespace)
@@ -207,7 +207,7 @@ class Workers:
         if delay < ROUTINE:
             return delay
         share = 0.75 + zlib.crc32(name.encode()) % 1000 / 2000
-        return max(delay, len(self._workers) / ROUTINE_LOOKS * share)
+        return max(delay, len(self._workers) / RESYNCS_PER_SECOND * share)
 
     async def _timed(self, reconciler: SupportsReconcile, namespace: str) -> float:
         started, outcome = time.perf_counter(), "failed"

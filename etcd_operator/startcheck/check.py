@@ -225,11 +225,11 @@ def _ask(options: argparse.Namespace) -> bool:
 
     files = TLSFiles(options.ca, options.certificate, options.key) if options.ca else None
     question = Question(options.peer_url, options.cluster_id, files)
-    return ever_started(question, options.peers, wait=options.wait, log=lambda words: _log(f"{options.name}: {words}"))
+    return ever_started(question, options.peers, wait=options.wait, log=lambda line: _log(f"{options.name}: {line}"))
 
 
-def _log(words: str) -> None:
-    print(words, flush=True)  # noqa: T201 - standard output is this container's log
+def _log(message: str) -> None:
+    print(message, flush=True)  # noqa: T201 - standard output is this container's log
 
 
 def _write_termination_message(verdict: Verdict, termination_log: Path) -> None:

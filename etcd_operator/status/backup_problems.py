@@ -39,7 +39,7 @@ _REMEDIES = {
 
 def explained(backup: Backup) -> str:
     """Return the message of a backup, with the field to set if it comes from Kubernetes."""
-    found = (remedy for words, remedy in _REMEDIES.items() if re.search(words, backup.message, re.IGNORECASE))
+    found = (remedy for pattern, remedy in _REMEDIES.items() if re.search(pattern, backup.message, re.IGNORECASE))
     remedy = next(found, None)
     return backup.message if remedy is None else f"{backup.message.rstrip('.')}; {remedy}"
 

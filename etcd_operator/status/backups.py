@@ -74,7 +74,7 @@ def backup_health(observed: Observation) -> BackupHealth:
     backups = tuple(each for each in backups if each.saved_at is None or each.saved_at < observed.at + CLOCK_TOLERANCE)
     record = observed.cluster.record
     is_starting = record.in_place is not None and record.in_place.phase is InPlacePhase.STARTING
-    if record.replaced or is_starting:  # a backup of the replaced cluster doesn't bring this one back
+    if record.former_clusters or is_starting:  # a backup of the replaced cluster doesn't bring this one back
         backups = tuple(
             each for each in backups if each.saved_at is None or each.cluster_id == hex_id(record.cluster_id or 0)
         )
@@ -119,12 +119,14 @@ def _no_backup(observed: Observation, settings: BackupSettings) -> str:
     """Return that there is no backup, and why the complete EtcdBackups that users see don't count."""
     known = () if isinstance(observed.backups, Unknown) else observed.backups
     complete, record = [each for each in known if each.phase is BackupPhase.COMPLETE], observed.cluster.record
-    words = f"there is no backup in {settings.store_name} yet"
+    message = f"there is no backup in {settings.store_name} yet"
     if not complete:
-        return words
+        return message
     if not in_store(observed, complete):
-        return f"{words}, only in the bucket or folder that was used before"
-    is_restored = record.replaced or (record.in_place is not None and record.in_place.phase is InPlacePhase.STARTING)
+        return f"{message}, only in the bucket or folder that was used before"
+    is_restored = record.former_clusters or (
+        record.in_place is not None and record.in_place.phase is InPlacePhase.STARTING
+    )
     if is_restored and all(each.cluster_id != hex_id(record.cluster_id or 0) for each in complete):
         return (
             f"the backups in {settings.store_name} are from before the restore, and the restored cluster has none yet"

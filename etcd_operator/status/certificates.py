@@ -8,7 +8,7 @@ from etcd_operator import pki
 from etcd_operator.api.certificates import RETIRE_CA, RotationStage
 from etcd_operator.api.conditions import WarningReason
 from etcd_operator.api.times import timestamp
-from etcd_operator.resources.authorities import (
+from etcd_operator.resources.ca import (
     STATUS_FIELDS,
     awaits_confirmation,
     ca_names,
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
     from etcd_operator.observation import Observation
     from etcd_operator.observation.certificates import Authority, Credential
-    from etcd_operator.resources.authorities import Authorities
+    from etcd_operator.resources.ca import Authorities
 
 
 def certificates(observed: Observation) -> Json:

@@ -21,13 +21,14 @@ from etcd_operator.resources.names import Identity, cluster_endpoint
 from etcd_operator.resources.ownership import CLUSTER_UID, SERVING, TRUE
 from etcd_operator.resources.quantity import quantity
 from etcd_operator.resources.tuning import defaulted_settings
-from etcd_operator.status.access import auth_status, policies_status
 from etcd_operator.status.backups import backup_health
 from etcd_operator.status.certificates import certificates
 from etcd_operator.status.conditions import conditions, degraded_reason, is_restoring
 from etcd_operator.status.health import health, is_hibernated, member_phase, members
 from etcd_operator.status.last_known import of_all, of_member
+from etcd_operator.status.network import policies_status
 from etcd_operator.status.recovery import recovery
+from etcd_operator.status.users import auth_status
 from etcd_operator.status.warnings import warnings
 
 if TYPE_CHECKING:
@@ -95,19 +96,6 @@ def _with_last_revision(entry: Json, saved: Json, memory: LastKnownState) -> Jso
     before: Json = next((old for old in saved.get("members", ()) if old["name"] == entry["name"]), {})
     known = of_member(memory, entry["name"], before)
     return entry if known is None else {**entry, "lastKnownRevision": known}
-
-
-def patch(old: Json, new: Json) -> Json:
-    """Return the merge patch (RFC 7396) that turns `old` into `new`; empty if they are equal."""
-    changes: Json = {key: None for key in old if key not in new}
-    for key, value in new.items():
-        before = old.get(key)
-        if isinstance(value, dict) and isinstance(before, dict):
-            if deeper := patch(before, value):
-                changes[key] = deeper
-        elif value != before or key not in old:
-            changes[key] = value
-    return changes
 
 
 def _member(observed: Observation, name: str, entry: Member | None) -> Json:

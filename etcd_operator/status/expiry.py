@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator import pki
 from etcd_operator.api.certificates import ROTATE_CA
-from etcd_operator.resources.authorities import ca_names, read_authorities
+from etcd_operator.resources.ca import ca_names, read_authorities
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.secret import CERTIFICATE, PEER_CERTIFICATE, SERVER_CERTIFICATE
 from etcd_operator.resources.trust import CLIENT, PEER

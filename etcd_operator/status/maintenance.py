@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.maintenance import DEFRAG_ABOVE_PERCENT
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.space import is_fragmented
+from etcd_operator.plan.facts.defragmentation import is_fragmented
 from etcd_operator.resources.ownership import DEFRAGMENT
 
 if TYPE_CHECKING:

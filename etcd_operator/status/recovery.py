@@ -39,15 +39,15 @@ def recovery(observed: Observation, plan: Plan, memory: LastKnownState) -> Json 
     if BlockReason.EARLIER_VOLUMES not in reasons or not (claims := sorted(earlier_claims(observed))):
         return None
     left = ", ".join(f"{name}{_remark(_state(observed, name))}" for name in claims)
-    words, cluster_id = f"A deleted EtcdCluster has left {left}.\n", earlier_cluster_id(observed)
+    message, cluster_id = f"A deleted EtcdCluster has left {left}.\n", earlier_cluster_id(observed)
     if cluster_id is None:
         way = (
             "They have no label with the cluster ID. To restore from one, apply an EtcdRestore with volumes.claimName. "
             'If the ID is unknown, set both IDs to "0": its status then shows the one on the volume.'
         )
-        return {"plan": f"{words}1. {way}\n"}
+        return {"plan": f"{message}1. {way}\n"}
     way = "Restore from these volumes (status.recovery.fromVolumes)."
-    return {"plan": f"{words}1. {way}\n", "fromVolumes": _from_volumes(observed, cluster_id)}
+    return {"plan": f"{message}1. {way}\n", "fromVolumes": _from_volumes(observed, cluster_id)}
 
 
 def _without_quorum(observed: Observation, cluster_id: str, memory: LastKnownState) -> Json:
@@ -161,7 +161,7 @@ def _survivor(observed: Observation, member: str, lost_node: str | None, memory:
 
 def _newest_backup(observed: Observation, cluster_id: str) -> Backup | None:
     """Return the newest backup of this cluster that hasn't failed its restore test."""
-    ids = {cluster_id} if observed.cluster.record.replaced else {cluster_id, ""}
+    ids = {cluster_id} if observed.cluster.record.former_clusters else {cluster_id, ""}
     backups = () if isinstance(observed.backups, Unknown) else observed.backups
     good = (each for each in backups if each.phase is BackupPhase.COMPLETE and each.tested is not False)
     return max(

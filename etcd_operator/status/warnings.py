@@ -14,12 +14,12 @@ from etcd_operator.observation import Unknown, places_of
 from etcd_operator.plan.holds import Operation, forbidding, recorded_emergencies
 from etcd_operator.resources.data_state import DataState, state_in
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_FOR, is_replaced
-from etcd_operator.status.access import auth_warnings
 from etcd_operator.status.backup_warnings import backup_warnings
 from etcd_operator.status.capacity import almost_full, low_memory, small_volume
 from etcd_operator.status.certificates import certificate_warnings
 from etcd_operator.status.health import members
 from etcd_operator.status.maintenance import fragmented, uncompared
+from etcd_operator.status.users import auth_warnings
 from etcd_operator.status.versions import known_defect
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
 def _ignored_restore(observed: Observation) -> str | None:
     """Return that the cluster didn't start with the requested backup; None if it did, or if it may start empty."""
     wanted, record = observed.cluster.spec.bootstrap.restore, observed.cluster.record
-    if wanted is None or not record.accepts_clients or record.replaced:
+    if wanted is None or not record.accepts_clients or record.former_clusters:
         return None
     path = wanted.path or f"{observed.cluster.namespace}/{observed.cluster.meta.name}"
     way = "to restore it and lose all later writes, apply an EtcdRestore"

@@ -9,12 +9,12 @@ from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
-from etcd_operator.plan.facts.restarts import too_large_database
+from etcd_operator.plan.facts.rollout import too_large_database
 from etcd_operator.plan.facts.upgrade_backup import needs_backup
 from etcd_operator.plan.facts.versions import is_lower, version_blocker
 from etcd_operator.plan.facts.volumes import is_too_small, volume_mismatch, volume_replacement_reason
 from etcd_operator.plan.rules.desired_members import select_members
-from etcd_operator.plan.rules.upgrades import set_version
+from etcd_operator.plan.rules.versions import set_version
 from kubectl_etcd.observed import state_with
 from kubectl_etcd.prediction import Outcome, Prediction
 from kubectl_etcd.units import count

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.integration.apiserver import ApiServer
+from e2e.support.apiserver import ApiServer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -21,11 +21,11 @@ from testcontainers.core.config import testcontainers_config
 from testcontainers.core.container import DockerContainer
 
 from e2e.cluster import engine, images, versions
+from e2e.support.ports import free_ports
 from etcd_operator import pki
 from etcd_operator.etcd.client import Endpoint, EtcdClient, Member, MemberList, Tls
 from etcd_operator.etcd.errors import EtcdError, Refusal, RefusedError
 from etcd_operator.etcd.versions import Version, flags_of, parse_version
-from tests.integration.ports import free_ports
 
 VERSIONS = tuple(parse_version(release) for release in versions.ETCD.values())
 

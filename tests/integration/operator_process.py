@@ -14,13 +14,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Self
 
-from tests.integration.ports import free_ports
+from e2e.support.ports import free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from tests.integration.apiserver import ApiServer, Json
+    from e2e.support.apiserver import ApiServer, Json
 
 DEADLINE = 120.0
 """Seconds to wait for something that must happen. These tests don't measure how long it takes."""

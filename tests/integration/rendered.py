@@ -15,6 +15,7 @@ import pytest
 
 from e2e.cluster import engine, images, versions
 from e2e.cluster.waiting import until
+from e2e.support.versions import each_etcd
 from etcd_operator import pki
 from etcd_operator.api.cluster import ClientTLS, PeerTLS
 from etcd_operator.etcd.client import Endpoint, MemberList, Tls
@@ -27,7 +28,6 @@ from tests.integration.etcd_servers import tls_context
 from tests.integration.etcd_servers import until as answer
 from tests.integration.kubelet import DEADLINE, Kubelet, Running
 from tests.unit.resources.build import IDENTITY, START_CHECK, spec
-from tests.versions import each_etcd
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Iterator

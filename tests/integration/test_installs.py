@@ -16,8 +16,8 @@ import pyrage
 import pytest
 
 from e2e.cluster import binaries
+from e2e.support import agent_command, etcd_process, seaweedfs
 from etcd_backup.store.location import Location
-from tests.integration.backup import command, etcd_process, seaweedfs
 
 ROOT = Path(__file__).parents[2]
 UV = Path(sysconfig.get_path("scripts"), "uv")
@@ -155,9 +155,9 @@ def test_etcd_backup_alone_saves_and_restores_a_backup(venv, source, tmp_path, m
     (tmp_path / "store").mkdir()
     with seaweedfs.running(tmp_path / "store") as store, etcd_process.running("3.6", tmp_path) as etcd:
         etcd_process.fill(etcd, keys=10, size=1000)
-        variables = command.environment(Location(store.bucket, "alone", store.url))
+        variables = agent_command.environment(Location(store.bucket, "alone", store.url))
         venv.run("etcd-backup", "save", "a/b", *etcd.options(), f"--recipient={identity.to_public()}", **variables)
-        verify = ("verify", "a/b", f"--identity={tmp_path / 'key'}", *command.programs("3.6"), "-o", "json")
+        verify = ("verify", "a/b", f"--identity={tmp_path / 'key'}", *agent_command.programs("3.6"), "-o", "json")
         assert json.loads(venv.run("etcd-backup", *verify, **variables))["restoreTest"]["keys"] == 10
 
 

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from e2e.support.apiserver import ApiServer, Json, RefusedError
 from etcd_operator.plan.model import REQUEUE_STABLE
 from etcd_operator.runtime.lease import LAST_KNOWN_REVISIONS
-from tests.integration.apiserver import ApiServer, Json, RefusedError
 from tests.integration.operator_process import OperatorProcess, eventually, operator
 
 if TYPE_CHECKING:

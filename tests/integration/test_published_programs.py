@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from e2e.cluster import archives, builds, cache, engine, transfer
-from tests.integration.ports import free_ports
+from e2e.support.ports import free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -17,6 +17,8 @@ import pytest
 
 from e2e.cluster import binaries, versions
 from e2e.cluster.waiting import until
+from e2e.support import etcd_process, restored_apiserver
+from e2e.support.apiserver import ApiServer
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.cluster import RestoreSettings
 from etcd_operator.etcd.client import NO_SPACE
@@ -26,9 +28,7 @@ from etcd_operator.resources.flags import DATA_DIR
 from etcd_operator.resources.pod import Restart
 from etcd_operator.resources.restore_pod import DEFRAGMENT, PUBLISH, RESTORE, restore_pod
 from etcd_operator.startcheck import publish
-from tests.integration import rendered, restored_apiserver
-from tests.integration.apiserver import ApiServer
-from tests.integration.backup import etcd_process
+from tests.integration import rendered
 from tests.integration.etcd_servers import until as answer
 from tests.integration.kubelet import DEADLINE
 from tests.integration.rendered import MEMBERS, WITHIN, Cluster, agreed_list, read

@@ -14,12 +14,12 @@ from docker.errors import APIError
 
 from e2e.cluster import binaries
 from e2e.cluster.waiting import until
+from e2e.support.ports import free_ports
 from etcd_operator.resources import names
 from etcd_operator.resources.flags import EVERY_ADDRESS
 from etcd_operator.resources.pod import START_CHECK_CONTAINER, FirstStart, InitialClusterState, Restart, member_pod
 from etcd_operator.startcheck.check import ExitCode
 from tests.integration import rendered
-from tests.integration.ports import free_ports
 from tests.integration.rendered import ENCRYPTED, MEMBERS, NEW, WITHIN, Cluster, agreed_list, others, read, write
 from tests.unit.resources.build import IDENTITY, START_CHECK, container, spec
 

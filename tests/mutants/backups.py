@@ -74,6 +74,6 @@ ALL = (
         "status/backups.py",
         ("backups are healthy only if a restore finds them", "        restore_problems(observed, backups),\n", ""),
         ("backups aren't healthy by the test of a lost one", "outdated := outdated_test(backups)", "outdated := None"),
-        ("backups of a replaced cluster aren't healthy", "if record.replaced or ", "if "),
+        ("backups of a replaced cluster aren't healthy", "if record.former_clusters or ", "if "),
     ),
 )

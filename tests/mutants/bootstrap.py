@@ -8,7 +8,7 @@ ALL = (
         ("an old claim counts as earlier data", "return is_old and", "return False and"),
     ),
     *mutations(
-        "plan/facts/credentials.py",
+        "plan/facts/bootstrap.py",
         (
             "disabled bootstrap is never enabled again",
             "if restored or bootstrap_disabled(state, member):",

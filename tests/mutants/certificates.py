@@ -17,7 +17,7 @@ ALL = (
         ("CA: another key identifier needs a rotation", " {identifier and identifier.digest.hex()}", ""),
     ),
     *mutations(
-        "plan/facts/credentials.py",
+        "plan/facts/ca.py",
         (
             "no CA is created after bootstrap",
             "return not state.record.bootstrapped and not state.observed.pods",
@@ -25,7 +25,7 @@ ALL = (
         ),
     ),
     *mutations(
-        "plan/facts/rotation.py",
+        "plan/facts/ca_rotation.py",
         ("CA: all members have restarted", "and not has_outdated_trust(pod, observed.secrets[member])", ""),
         ("CA: clients have the bundle", "secret.data[keys.CA_BUNDLE] != ca.clients_bundle", "False"),
         ("CA: a failed handshake proves nothing", "found is None or found.failure:", "found is None:"),
@@ -33,7 +33,7 @@ ALL = (
         ("CA: members reject the old one", "elif found.accepts_old:", "elif False:"),
     ),
     *mutations(
-        "plan/rules/authorities.py",
+        "plan/rules/ca.py",
         ("CA: a stage ends only with settled members", "not members_are_settled(state) or ", ""),
         ("CA: applications are waited for", " or awaits_confirmation(state.observed, state.cas)", ""),
         ("CA: a stage ends only with proofs", "    if missing:", "    if False:"),
@@ -50,7 +50,7 @@ ALL = (
         ),
     ),
     *mutations(
-        "resources/authorities.py",
+        "resources/ca.py",
         (
             "peers and clients have different CAs",
             "CLIENT: identity.client_ca_secret",

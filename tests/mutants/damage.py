@@ -22,7 +22,7 @@ ALL = (
         ("only revisions that are on disk are saved", "observed.at - sample[0] >= ON_DISK_AFTER", "True"),
     ),
     *mutations(
-        "plan/facts/hashes.py",
+        "plan/facts/corruption.py",
         ("only trusted members count toward the majority", "len(trusted & {*group})", "len(group)"),
         ("a trusted minority outvotes no majority", " and 2 * votes >= len(voters)", ""),
         ("a tie of trusted members decides nothing", " and 2 * votes > len(trusted)", ""),
@@ -31,7 +31,7 @@ ALL = (
         ("a member that may have the only right data isn't removed", " and not may_be_needed", ""),
     ),
     *mutations(
-        "plan/facts/comparisons.py",
+        "plan/facts/hashes.py",
         ("a proof expires", " and is_recent(state, hashes.agreed_at, PROOF_LASTS)", ""),
         (
             "a healthy member leaves only after a comparison",

@@ -15,7 +15,7 @@ ALL = (
         ("a volume that is older than a backup is refused", "snapshot.revision < backup.revision", "False"),
     ),
     *mutations(
-        "plan/in_place/fence.py",
+        "plan/in_place/stopping.py",
         ("Pods are deleted by force only without a quorum", "force=harmless", "force=True"),
         ("no volume is deleted with its Pod", "if claim_terminating(state, pod.member)", "if False"),
         ("an unreachable majority needs the user's word", "if len(away) < _quorum(state):", "if True:"),

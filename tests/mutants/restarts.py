@@ -8,7 +8,7 @@ ALL = (
         ("a rejected dry run stops no member", "if not fits_instead_of(refusal, old.admitted):", "if not refusal:"),
     ),
     *mutations(
-        "plan/facts/restarts.py",
+        "plan/facts/rollout.py",
         (
             "members don't all restart at once while a quorum responds",
             "return state.membership is None and all(",

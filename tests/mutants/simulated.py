@@ -134,7 +134,7 @@ FAULTS = (
     ),
     Fault(
         "etcd 3.7 starts on log entries of 3.5",
-        "plan/rules/upgrades.py",
+        "plan/rules/versions.py",
         (
             "if membership is not None and is_higher(membership, asked) and needs_snapshot(oldest, "
             "parse_version(asked)):"
@@ -249,7 +249,7 @@ FAULTS = (
     ),
     Fault(
         "a rotation doesn't wait for applications",
-        "resources/authorities.py",
+        "resources/ca.py",
         "    if ca is None or ca.stage is not RotationStage.WAITING:",
         "    if True:",
         "the CAs of a single member are rotated",

@@ -4,7 +4,7 @@ from tests.mutants.mutation import mutations
 
 ALL = (
     *mutations(
-        "plan/facts/auth.py",
+        "plan/facts/users.py",
         ("users without the mark aren't deleted", " and role_of(user) in (store.users.get(username) or ())", ""),
         ("users with other roles aren't changed", "bool(others) and mark not in roles", "False"),
         ("users of client Secrets with root aren't adopted", "roles if mark == CLIENT_ROLE else roles -", "roles -"),
@@ -21,7 +21,7 @@ ALL = (
         ("unread users don't open a cluster without authentication", "is_open or not", "not"),
     ),
     *mutations(
-        "plan/facts/logins.py",
+        "plan/facts/user_secrets.py",
         ("no Secret of other users is written", "secret.meta.owner == user.meta.uid and not", "not"),
         ("an earlier EtcdUser's Secret names no users", " or secret.meta.owner not in {None, user.meta.uid}", ""),
         ("revoked users don't come back", ".without(revoked)", ""),
@@ -29,7 +29,7 @@ ALL = (
         ("previous users expire", " if now < until", ""),
     ),
     *mutations(
-        "observe/access.py",
+        "observe/users.py",
         ("only a Secret that opts in gives a password", "labels=label, ", ""),
     ),
     *mutations(

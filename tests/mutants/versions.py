@@ -40,7 +40,7 @@ ALL = (
         ("an unsafe release is rejected", "(None if target in running else unsafe_version_reason(state))", "None"),
     ),
     *mutations(
-        "plan/rules/upgrades.py",
+        "plan/rules/versions.py",
         (
             "a version for which data was converted is not dropped",
             "        and not is_stored_for(membership, accepted)\n",

@@ -10,9 +10,9 @@ from pathlib import Path
 import pyrage
 import pytest
 
+from e2e.support import etcd_process, seaweedfs
+from e2e.support.agent_command import programs
 from etcd_backup.store.location import Location
-from tests.integration.backup import etcd_process, seaweedfs
-from tests.integration.backup.command import programs
 from tests.releases.interface import importing, leaves
 
 CREDENTIALS = {

@@ -160,7 +160,8 @@ def _command(command, name):
 def _commands():
     scripts = tomllib.loads(Path("pyproject.toml").read_text())["project"]["scripts"]
     yield from (f"script {name} {target}" for name, target in scripts.items())
-    yield from _command(typer.main.get_command(_module("etcd_operator.__main__").app), "etcd-operator")
+    app = _module("etcd_operator.__main__").app
+    yield from _command(typer.main.get_command(app) if isinstance(app, typer.Typer) else app, "etcd-operator")
     if _exists("etcd_backup"):
         yield from _command(_module("etcd_backup.cli").app, "etcd-backup")
         for error in _module("etcd_backup.errors").BackupError.__subclasses__():

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import yaml
 
-from tests.integration.apiserver import RefusedError
+from e2e.support.apiserver import RefusedError
 
 _BLOCK = re.compile(r"^ *(?:```yaml|.*<<'?EOF'?)\n(.*?)^ *(?:```|EOF)", re.DOTALL | re.MULTILINE)
 

@@ -5,11 +5,11 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from e2e.support.apiserver import ApiServer
+from e2e.support.releases import Release
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
-from tests.integration.apiserver import ApiServer
 from tests.releases import backups, interface, manifests, plugin
-from tests.releases.release import Release
 
 
 def record(release, work):

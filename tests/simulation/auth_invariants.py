@@ -49,7 +49,7 @@ def users_in(world):
     store = store_of(world)
     yield from (f"user {name}: {sorted(roles)}" for name, roles in store.users.items())
     yield from (f"role {name}: {sorted(permissions)}" for name, permissions in store.roles.items())
-    known = world.operator and world.operator.access._known  # noqa: SLF001
+    known = world.operator and world.operator.users._known  # noqa: SLF001
     yield f"auth: {store.enabled} {bool(known and known[1] and known[2].status.revision != store.revision)}"
 
 

@@ -14,13 +14,13 @@ from etcd_operator.etcd.versions import parse_version
 from etcd_operator.observe import parse
 from etcd_operator.plan.check import ConflictingPlansError
 from etcd_operator.plan.disruptions import disruptions
-from etcd_operator.plan.facts import space
-from etcd_operator.plan.facts.credentials import unusable_cas
-from etcd_operator.plan.facts.restarts import next_restart
+from etcd_operator.plan.facts import defragmentation
+from etcd_operator.plan.facts.ca import unusable_cas
+from etcd_operator.plan.facts.rollout import next_restart
 from etcd_operator.plan.state import ClusterState
 from etcd_operator.record import read_record
 from etcd_operator.resources import admitted, names, settings
-from etcd_operator.resources.authorities import read_authorities
+from etcd_operator.resources.ca import read_authorities
 from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.quantity import whole_number
 from etcd_operator.status import health
@@ -42,7 +42,7 @@ _OF_OBJECTS = (
 
 _OF_OBSERVATIONS = (
     *(read_authorities, warnings, health.health, health.members),
-    *(disruptions, next_restart, unusable_cas, space.need, space.databases),
+    *(disruptions, next_restart, unusable_cas, defragmentation.need, defragmentation.databases),
 )
 """A reconcile calls these several times with the same frozen arguments."""
 

@@ -7,6 +7,7 @@ from datetime import timedelta
 from functools import cache
 from typing import TYPE_CHECKING
 
+from e2e.support.certificates import foreign
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources.kinds import Kind
 from tests.simulation import events, lockouts, outcomes, triggers
@@ -16,7 +17,6 @@ from tests.simulation.kubernetes import secret_data
 from tests.simulation.rotations import CONFIRM, application_starts, is_over, rotation, scenario
 from tests.simulation.scenario import NAME, NAMESPACE, Event
 from tests.simulation.world import START
-from tests.unit.pki.certificates import foreign
 
 if TYPE_CHECKING:
     from tests.simulation.world import World

@@ -169,7 +169,7 @@ def _ends_truthfully(world: World, call: Call) -> None:
         is_open = world.server.find(Kind.SERVICE, NAMESPACE, NAME) is not None and any(map(is_ready, selected))
         require(world, is_open, f"R6: {call.name} is Complete, but no client can connect")
     if phase == InPlacePhase.REJECTED and "was restored as" in call.body["status"]["message"]:
-        is_gone = world.cluster is None or all(each.restore_uid != uid for each in world.record.replaced)
+        is_gone = world.cluster is None or all(each.restore_uid != uid for each in world.record.former_clusters)
         require(world, is_gone or bool(world.stale_kinds), f"R6: {call.name} is Rejected, but its cluster exists")
     elif phase == InPlacePhase.REJECTED:
         spec = lineage.asked[uid]

@@ -22,7 +22,7 @@ from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import Identity
 from etcd_operator.runtime.events import Recorder
 from etcd_operator.runtime.metrics import Metrics
-from etcd_operator.runtime.turns import Turns
+from etcd_operator.runtime.slots import Slots
 from etcd_operator.runtime.workers import Workers
 from tests.builders import IDENTITY, START_CHECK, Stage, an_observation, cluster_json
 from tests.simulation.backups import ended, manifest, restored
@@ -149,10 +149,10 @@ def _populated() -> Kubernetes:
 
 async def _serve(world: Kubernetes) -> None:
     """Run the operator's workers as operator.py does."""
-    kube, metrics, turns = (
+    kube, metrics, slots = (
         SimKube(world.server, Connection(Disturbance(), world.sent)),
         Metrics(),
-        Turns[tuple[Kind, str, str]](),
+        Slots[tuple[Kind, str, str]](),
     )
     recorder = Recorder(kube, "simulated")
 
@@ -172,7 +172,7 @@ async def _serve(world: Kubernetes) -> None:
         )
 
     world.workers = {
-        Kind.CLUSTER: Workers(kube, Kind.CLUSTER, start=cluster, namespaces=(), metrics=metrics, turns=turns),
+        Kind.CLUSTER: Workers(kube, Kind.CLUSTER, start=cluster, namespaces=(), metrics=metrics, slots=slots),
         Kind.BACKUP: Workers(
             kube,
             Kind.BACKUP,
@@ -180,7 +180,7 @@ async def _serve(world: Kubernetes) -> None:
             wanted=lambda body: not parse.backup(body).finished,
             namespaces=(),
             metrics=metrics,
-            turns=turns,
+            slots=slots,
         ),
     }
     serving = [asyncio.create_task(each.lead()) for each in world.workers.values()]

@@ -346,7 +346,7 @@ class World:
             _nodes=replace(self.operator._nodes),  # noqa: SLF001
             _steps=Calls(),
             history=_copy(self.operator.history),
-            access=replace(self.operator.access),
+            users=replace(self.operator.users),
             _events=Calls(),
             memory=_memory(fate.lease) if fate.frozen else _copy(self.operator.memory),
         )

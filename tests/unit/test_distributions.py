@@ -1,5 +1,6 @@
 """The two small distributions declare what their code imports, with the same bounds as the whole project."""
 
+import re
 import sys
 import tomllib
 from importlib.metadata import packages_distributions
@@ -42,3 +43,12 @@ def test_each_imported_library_is_a_dependency(folder, package):
 
 def test_both_have_the_same_build_hook():
     assert (ROOT / "backup/hatch_build.py").read_text() == (ROOT / "plugin/hatch_build.py").read_text()
+
+
+def test_the_scenarios_and_their_tools_import_nothing_from_tests():
+    importing = [
+        path
+        for path in (ROOT / "e2e").rglob("*.py")
+        if re.search(r"^ *(from|import) tests\b", path.read_text(), re.MULTILINE)
+    ]
+    assert importing == []

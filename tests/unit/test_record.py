@@ -26,9 +26,9 @@ from etcd_operator.record import (
     read_record,
     record_status,
 )
-from etcd_operator.record.auth import AuthRecord, auth_fields, read_auth
 from etcd_operator.record.choices import choices_status, with_saved_choices
 from etcd_operator.record.maintenance import HashCheck, Maintenance, Round, RoundCause, Turn
+from etcd_operator.record.users import AuthRecord, auth_fields, read_auth
 from tests.builders import NOW, a_spec
 
 LATER = NOW + timedelta(minutes=1)
@@ -54,7 +54,7 @@ ONE_CLUSTER = MembershipRecord(
     restore=RESTORE,
     no_backup_at="store/path",
     replaces=("earlier",),
-    replaced=(Replaced(0xDEF, "restore", "3.5.35", 9),),
+    former_clusters=(Replaced(0xDEF, "restore", "3.5.35", 9),),
     abandoned=(("e", "node"),),
     rollback=Rollback(9, "a", 5, NOW, ("a",), ("b",), LATER),
     maintenance=MAINTENANCE,

@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-import typer
-
 from deploy import metrics_page
 from etcd_operator import pki
 from etcd_operator.__main__ import app
@@ -49,12 +47,13 @@ def test_the_page_on_metrics_is_up_to_date():
 
 
 def test_each_flag_is_listed_with_its_default():
-    options = {option.opts[0]: option for option in typer.main.get_command(app).commands["run"].params}
+    options = {option.opts[0]: option for option in app.commands["run"].params}
     listed = rows_of(text_of("reference/flags.md"), "--")
     assert listed.keys() == options.keys()
     for flag, option in options.items():
         assert listed[flag][0].startswith("required") == option.required, flag
-        assert option.default is None or listed[flag][0] == str(option.default), flag
+        default = option.to_info_dict()["default"]
+        assert default is None or listed[flag][0] == str(default), flag
 
 
 def test_each_label_and_annotation_is_listed():

@@ -11,7 +11,7 @@ import pytest
 from deploy import versions_page
 from e2e.cluster.versions import ETCD, KUBERNETES
 from etcd_operator.etcd.versions import NEWEST, Version, known_issue, parse_version, upgrade_path_problem
-from etcd_operator.plan.rules.upgrades import prepare_downgrade, set_version
+from etcd_operator.plan.rules.versions import prepare_downgrade, set_version
 from tests.builders import MEMBERS, Stage, an_observation, reporting, with_record, with_spec
 from tests.unit.plan.decide import cluster_state
 

@@ -11,7 +11,7 @@ from etcd_operator.controllers.backup.observe import observe_backup
 from etcd_operator.controllers.backup.plan import plan_backup
 from etcd_operator.controllers.backup.status import build_backup_status
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.runtime.events import Note
+from etcd_operator.runtime.events import Event
 from etcd_operator.runtime.reconcile import Decision, Reconciler
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ class BackupReconciler(Reconciler["BackupObservation"]):
             blocked=(),
             requeue_after=plan.requeue_after,
             status=status,
-            notes=lambda blocked: _notes(observed.status, status(blocked)),
+            events=lambda blocked: _events(observed.status, status(blocked)),
         )
 
     async def execute(self, observed: BackupObservation, step: Step) -> None:
@@ -67,7 +67,7 @@ class BackupReconciler(Reconciler["BackupObservation"]):
         await change_object(self.kube, observed.namespace, step, chosen)
 
 
-def _notes(old: Json, new: Json) -> list[Note]:
+def _events(old: Json, new: Json) -> list[Event]:
     """Return events for a completed backup and for new blockers."""
     phase, message = new["phase"], new.get("message", "")
     if (phase, message) == (old.get("phase"), old.get("message", "")):
@@ -75,8 +75,8 @@ def _notes(old: Json, new: Json) -> list[Note]:
     test = new.get("restoreTest", {})
     if phase == BackupPhase.COMPLETE:
         if test.get("result") == RestoreResult.FAILED:
-            return [Note("Warning", "RestoreTestFailed", "Test", test["message"])]
+            return [Event("Warning", "RestoreTestFailed", "Test", test["message"])]
         tested = f", restored in {test['duration']}" if test.get("result") == RestoreResult.PASSED else ""
         text = f"Saved revision {new['revision']} as {new['path']} in {new['duration']}{tested}"
-        return [Note("Normal", "BackupComplete", "Save", text)]
-    return [Note("Warning", f"Backup{phase}", "Save", message)] if message else []
+        return [Event("Normal", "BackupComplete", "Save", text)]
+    return [Event("Warning", f"Backup{phase}", "Save", message)] if message else []

@@ -13,7 +13,7 @@ from etcd_operator.observe import parse
 from etcd_operator.observe.endpoints import ready_endpoints
 from etcd_operator.observe.in_place import is_wanted
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.runtime.events import Note
+from etcd_operator.runtime.events import Event
 from etcd_operator.runtime.reconcile import Decision, Reconciler
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ class RestoreReconciler(Reconciler[RestoreObservation]):
             blocked=(),
             requeue_after=inf if observed.status.get("phase") in FINAL_PHASES else REQUEUE_RESTORE,
             status=lambda _: status,
-            notes=lambda _: _notes(observed.status, status),
+            events=lambda _: _events(observed.status, status),
         )
 
     async def execute(self, observed: RestoreObservation, step: Step) -> None:
@@ -77,14 +77,14 @@ class RestoreReconciler(Reconciler[RestoreObservation]):
         raise TypeError(f"EtcdRestore {observed.meta.name} has no steps, but got {step}")
 
 
-def _notes(old: Json, new: Json) -> list[Note]:
+def _events(old: Json, new: Json) -> list[Event]:
     """Return an event for each new phase and for each new blocker."""
-    phase, message, found = new["phase"], new["message"], list[Note]()
+    phase, message, found = new["phase"], new["message"], list[Event]()
     if phase != old.get("phase"):
         lost = f". Lost: {new['lost']}" if phase == InPlacePhase.COMPLETE and "lost" in new else ""
-        found.append(Note("Warning" if phase == InPlacePhase.REJECTED else "Normal", phase, "Restore", message + lost))
+        found.append(Event("Warning" if phase == InPlacePhase.REJECTED else "Normal", phase, "Restore", message + lost))
     if (reason := _blocked(new)) and reason != _blocked(old):
-        found.append(Note("Warning", reason, "Blocked", message))
+        found.append(Event("Warning", reason, "Blocked", message))
     return found
 
 

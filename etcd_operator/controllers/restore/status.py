@@ -54,8 +54,8 @@ def build_restore_status(observed: RestoreObservation) -> Json:
     cluster = observed.cluster
     if cluster is None:
         way = "create it, or delete the EtcdRestore and apply one with another clusterName"
-        words = f"there is no EtcdCluster {observed.spec.cluster_name} in this namespace: {way}"
-        fields = _outlived(observed) or _only(Phase.PENDING, words)
+        message = f"there is no EtcdCluster {observed.spec.cluster_name} in this namespace: {way}"
+        fields = _outlived(observed) or _only(Phase.PENDING, message)
     else:
         begun = _running(observed, cluster) or _committed(observed, cluster) or _outlived(observed)
         fields = begun or _not_begun(observed, cluster)
@@ -107,7 +107,7 @@ def _settled(cluster: Cluster) -> MembershipRecord:
 
 def replaced_by(uid: str, cluster: Cluster) -> Replaced | None:
     """Return the cluster that the EtcdRestore with this UID has replaced; None while it can still be cancelled."""
-    return next((each for each in _settled(cluster).replaced if each.restore_uid == uid), None)
+    return next((each for each in _settled(cluster).former_clusters if each.restore_uid == uid), None)
 
 
 def _committed(observed: RestoreObservation, cluster: Cluster) -> Json | None:
@@ -115,35 +115,35 @@ def _committed(observed: RestoreObservation, cluster: Cluster) -> Json | None:
     record, entry = _settled(cluster), replaced_by(observed.meta.uid, cluster)
     if entry is None:
         return None
-    fields, words = dict(observed.status), f"cluster {hex_id(entry.cluster_id)} is replaced"
-    if entry == record.replaced[-1]:
+    fields, message = dict(observed.status), f"cluster {hex_id(entry.cluster_id)} is replaced"
+    if entry == record.former_clusters[-1]:
         fields |= _source(observed.spec, record.restore, entry.last_revision)
         fields["clusterID"] = hex_id(record.cluster_id or 0)
     else:
-        words += " (and a later restore has replaced the result)"
+        message += " (and a later restore has replaced the result)"
     obstacle, reason = _obstacle(observed, cluster)
     if not obstacle:
         fields |= {"progress": "done", "completedAt": timestamp(observed.at)}
-        return fields | _only(Phase.COMPLETE, f"{words}, and clients can connect; its volumes were kept")
+        return fields | _only(Phase.COMPLETE, f"{message}, and clients can connect; its volumes were kept")
     fields |= {"progress": f"blocked: {reason}" if reason else "waiting for the Service", "blocked": reason}
-    return fields | _only(Phase.STARTING, f"{words}, and deleting the EtcdRestore doesn't undo that; {obstacle}")
+    return fields | _only(Phase.STARTING, f"{message}, and deleting the EtcdRestore doesn't undo that; {obstacle}")
 
 
 def _obstacle(observed: RestoreObservation, cluster: Cluster) -> tuple[str, str]:
     """Return why clients aren't known to reach the cluster, and the reason if a user has to act; or two empty texts."""
     available, endpoints = _condition(cluster, ConditionType.AVAILABLE), observed.endpoints
     if available.get("status") != "True" and available.get("reason") != Reason.ALARM:  # an alarm admits connections
-        words = f"clients can't connect yet: {available.get('message', 'the cluster has no status')}"
+        message = f"clients can't connect yet: {available.get('message', 'the cluster has no status')}"
         held = (each for each in _blockers(cluster) if each["action"] != APPLY_SERVICE)
         if blocker := next((each for each in held if each["reason"] != BlockReason.ON_HOLD), None):
-            return f"{words}; can't {blocker['action']}: {blocker['message']}", blocker["reason"]
-        return words, ""
+            return f"{message}; can't {blocker['action']}: {blocker['message']}", blocker["reason"]
+        return message, ""
     if isinstance(endpoints, Unknown):
-        words = (
+        message = (
             f"clients can probably connect, but the operator can't read the Service's endpoints: {endpoints.reason}; "
             "update its role to that of its release"
         )
-        return words, str(BlockReason.REJECTED_BY_KUBERNETES)
+        return message, str(BlockReason.REJECTED_BY_KUBERNETES)
     if endpoints.isdisjoint(cluster.record.voters):  # those of the old members may still be listed
         return f"clients can't connect yet: Service {cluster.meta.name} has no ready endpoint", ""
     return "", ""
@@ -153,11 +153,11 @@ def _outlived(observed: RestoreObservation) -> Json | None:
     """Return the end of a restore whose result is gone before it was Complete. It must not run a second time."""
     if "clusterID" not in observed.status:
         return None
-    words = (
+    message = (
         f"the data was restored as cluster {observed.status['clusterID']}, but its EtcdCluster "
         "was deleted or lost its status before clients were known to connect"
     )
-    return _only(Phase.REJECTED, words) | {"clusterID": observed.status["clusterID"]}
+    return _only(Phase.REJECTED, message) | {"clusterID": observed.status["clusterID"]}
 
 
 def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
@@ -171,18 +171,18 @@ def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
             )
         return _only(Phase.PENDING, f"waiting until EtcdRestore {run.name} is cancelled")
     if record.accepts_clients and record.cluster_id != spec.cluster_id:
-        words = (
+        message = (
             f"spec.clusterID is {hex_id(spec.cluster_id)}, but {name} has the ID {hex_id(record.cluster_id or 0)}, so "
             "nothing is restored. To replace this cluster, apply a new EtcdRestore with its ID"
         )
-        return _only(Phase.REJECTED, words)
+        return _only(Phase.REJECTED, message)
     alarm = [Emergency.DATA_IN_DOUBT] if BlockReason.CORRUPT in cluster.reported.blocked else []
     if _has_quorum(cluster) and restores_same_data(spec, record, (*recorded_emergencies(record), *alarm)):
         # The cluster's status may be outdated for any length of time, for example while a policy rejects it.
         if not _has_waited(observed) or observed.serves_no_client:
             return _only(Phase.PENDING, f"the status of {name} says that a quorum serves: checking that")
-        words = f"a quorum of {name} serves with all data of its volumes, and the operator replaces lost members"
-        return _only(Phase.REJECTED, f"{words}: nothing needs to be restored")
+        message = f"a quorum of {name} serves with all data of its volumes, and the operator replaces lost members"
+        return _only(Phase.REJECTED, f"{message}: nothing needs to be restored")
     return _only(Phase.PENDING, _awaited(cluster))
 
 

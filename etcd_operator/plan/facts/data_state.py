@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.errors import hex_id
-from etcd_operator.plan.facts.credentials import bootstrap_disabled
-from etcd_operator.plan.facts.hashes import is_disputed, is_unverified, outvoted
+from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
+from etcd_operator.plan.facts.corruption import is_disputed, is_unverified, outvoted
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.rollback import behind
 from etcd_operator.resources.data_state import BY_HASH, DataState, Verdict, read_verdict

@@ -1,189 +1,99 @@
-"""Which members are damaged if their hashes differ, and what can be done about it (docs/adr/0017-maintenance.md)."""
+"""When the members' hashes are compared (docs/adr/0017-maintenance.md)."""
 
 from __future__ import annotations
 
 from datetime import timedelta
-from typing import TYPE_CHECKING
 
-from etcd_operator.api.conditions import BlockReason
-from etcd_operator.api.times import timestamp
-from etcd_operator.etcd.client import CORRUPT
-from etcd_operator.etcd.quorum import quorum
-from etcd_operator.plan.facts.window import is_recent
-from etcd_operator.plan.holds import Emergency, emergencies
-from etcd_operator.plan.model import Blocker
+from etcd_operator.etcd.client import NO_SPACE
+from etcd_operator.plan.facts.corruption import has_alarm, is_in_doubt
+from etcd_operator.plan.facts.window import is_open, is_recent
+from etcd_operator.plan.state import ClusterState, Membership, is_stopping
 from etcd_operator.record import RemovalCause
-from etcd_operator.resources.data_state import DataState
+from etcd_operator.resources.data_state import BY_HASH
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
+ROUTINE = timedelta(hours=23)
+"""A little less than a day, so that a short daily window isn't missed every other day."""
 
-    from etcd_operator.plan.state import ClusterState, Membership
+AGAIN = timedelta(minutes=10)
+"""The time between two comparisons without a result, or while the members differ."""
 
-ONE_REPAIR_IN = timedelta(weeks=1)
-"""A second damaged member suggests a common cause, which a person should find."""
-
-
-def has_alarm(state: ClusterState) -> bool:
-    """Return whether etcd has raised the alarm CORRUPT."""
-    return CORRUPT in state.observed.etcd.alarms
+AGAIN_IF_URGENT = timedelta(seconds=20)
+"""The same after one without a result, while etcd or a member serves no clients."""
 
 
-def is_in_doubt(state: ClusterState) -> bool:
-    """Return whether the members have different data, or may have."""
-    return not {Emergency.DATA_DIFFERS, Emergency.DATA_IN_DOUBT}.isdisjoint(emergencies(state))
+PROOF_LASTS = timedelta(minutes=10)
+"""How long an agreement justifies the deletion of a claim. Any jump of the clock beyond that ends it early."""
 
 
-def trusted_majority(state: ClusterState) -> tuple[str, ...]:
-    """Return the group of equal hashes that is known to be right; empty if there is none.
-
-    Only trusted members count, because a damaged leader copies its data to each new member. They must be a quorum. An
-    even number of voters means that one is joining or leaving, so half of them are enough if the others can't match.
-    """
-    hashes, voters = state.record.maintenance.hashes, state.record.voters
-    trusted = {name for name in hashes.trusted if name in voters} - _saved_as(state, DataState.DAMAGED)
-    for group in hashes.groups:
-        votes = len(trusted & {*group})
-        if votes > 1 and 2 * votes >= len(voters) and 2 * votes > len(trusted):
-            return group
-    return ()
-
-
-def outvoted(state: ClusterState) -> frozenset[str]:
-    """Return the voters whose data has differed from that of a trusted majority, also in an earlier comparison."""
-    hashes, right = state.record.maintenance.hashes, trusted_majority(state)
-    found = {name for group in hashes.groups if right and group != right for name in group}
-    return frozenset((found | {*hashes.damaged}) & {*state.record.voters}) | _saved_as(state, DataState.DAMAGED)
-
-
-def is_disputed(state: ClusterState) -> bool:
-    """Return whether members differ of which none is known to be damaged."""
-    remaining = {*state.record.voters} - outvoted(state)
-    return sum(not remaining.isdisjoint(group) for group in state.record.maintenance.hashes.groups) > 1
-
-
-def is_unverified(state: ClusterState, member: str) -> bool:
-    """Return whether etcd has found a difference, and no comparison since has shown on which side the member is."""
+def is_comparison_due(state: ClusterState, membership: Membership) -> bool:
+    """Return whether to compare now: on any suspicion, before a healthy member leaves, and as routine maintenance."""
     hashes = state.record.maintenance.hashes
-    if not (has_alarm(state) or hashes.unchecked) or any(member in group for group in hashes.groups):
+    if not can_compare(state) or hashes.damaged or len(membership.serving) <= 1:
         return False
-    is_current = not hashes.failure and (hashes.during_alarm or not has_alarm(state))
-    return not (is_current and member in hashes.compared and len(hashes.compared) >= quorum(len(state.record.voters)))
-
-
-def is_suspect(state: ClusterState, member: str) -> bool:
-    """Return whether clients must not reach the member: it was outvoted, or has failed etcd's check of its data.
-
-    A healthy member fails that check, too, if its peer is damaged. So it serves again once it agrees with a majority.
-    """
-    hashes = state.record.maintenance.hashes
-    if member in outvoted(state):
+    is_urgent = has_alarm(state) or not membership.serving.isdisjoint(hashes.unchecked)
+    if has_alarm(state) and not hashes.during_alarm:
         return True
-    if member not in hashes.unchecked:
+    if hashes.failure and is_recent(state, hashes.tried_at, AGAIN_IF_URGENT if is_urgent else AGAIN):
         return False
-    peers = next((group for group in hashes.groups if member in group and member in hashes.compared), ())
-    return len(peers) < quorum(len(state.record.voters)) and not (peers and peers == trusted_majority(state))
+    if is_in_doubt(state):
+        return _is_due_in_doubt(state, membership)
+    if unproven_removal(state, membership):
+        return membership.serving == membership.voters.keys()
+    return state.spec.maintenance is not None and _is_routine_due(state, membership)
 
 
-def is_expendable(state: ClusterState, member: str, cause: RemovalCause) -> bool:
-    """Return whether the member may be removed for this cause while the data is in doubt.
-
-    If the members are known to differ, one on a lost node may be the only one with the right data. But a repair
-    can't wait for it if another member with the right data serves.
-    """
-    hashes, membership = state.record.maintenance.hashes, state.membership
-    right = {name for group in hashes.groups if hashes.damaged for name in group} - outvoted(state)
-    has_other_copy = membership is not None and not right.isdisjoint(membership.serving - {member})
-    may_be_needed = (
-        Emergency.DATA_DIFFERS in emergencies(state) and member not in outvoted(state) and not has_other_copy
-    )
-    return cause is RemovalCause.DATA_LOST or (cause is RemovalCause.NODE_LOST and not may_be_needed)
+def can_compare(state: ClusterState) -> bool:
+    """Return whether the members may have data of clients, and the status can keep the result of a comparison."""
+    return state.record.accepts_clients and not state.observed.cluster.reported.drops_fields
 
 
-def _saved_as(state: ClusterState, wanted: DataState) -> frozenset[str]:
-    return frozenset(name for name, found in state.saved_states.items() if found is wanted)
-
-
-def replaceable(state: ClusterState) -> tuple[str, ...]:
-    """Return the outvoted voters that the last comparison has set apart from all others, unless those differ, too."""
-    wrong, voters = outvoted(state), {*state.record.voters}
-    groups = [voters & {*group} for group in state.record.maintenance.hashes.groups]
-    if is_disputed(state) or all(group <= wrong for group in groups):
-        return ()
-    return tuple(sorted(name for group in groups if group <= wrong for name in group))
-
-
-def allows_repair(state: ClusterState) -> bool:
-    """Return whether the spec lets the operator replace a damaged member."""
-    return state.spec.maintenance is not None and state.spec.maintenance.replace_corrupt
-
-
-def why_not_repaired(state: ClusterState) -> str | None:
-    """Return why the operator doesn't replace a damaged member, and what changes that; None if it does."""
-    repaired_at = state.record.maintenance.hashes.repaired_at
-    if state.spec.maintenance is None:
-        return "Set spec.maintenance to {} to let the operator replace it"
-    if not allows_repair(state):
-        return "maintenance.replaceCorrupt is false: set it to true"
-    if repaired_at is not None and is_recent(state, repaired_at, ONE_REPAIR_IN):
-        return (
-            f"The operator has already replaced a damaged member at {timestamp(repaired_at)}: look for a common cause"
-        )
-    return None
-
-
-def hash_blockers(state: ClusterState, membership: Membership) -> Iterator[Blocker]:
-    """Report members with different data, and the alarm CORRUPT."""
-    if not (has_alarm(state) or Emergency.DATA_DIFFERS in emergencies(state)):
-        return
-    groups = " and ".join(f"[{', '.join(group)}]" for group in state.record.maintenance.hashes.groups)
-    what = f"{groups} have different data" if groups else "members may have different data"
-    message = f"{what}{' (alarm CORRUPT)' * has_alarm(state)}. {_advice(state, membership)}"
-    yield Blocker("return consistent data", BlockReason.CORRUPT, message)
-
-
-def _advice(state: ClusterState, membership: Membership) -> str:
-    hashes, identity = state.record.maintenance.hashes, state.identity
-    restore = f"kubectl -n {identity.namespace} etcd restore {identity.name} --from-volumes --claim MEMBER"
-    restore += " --accept-corrupt" * has_alarm(state)
-    if is_disputed(state):
-        return (
-            "No trusted majority has equal hashes, and a majority may have copied a damaged leader. Decide yourself "
-            f"which data is right, and restore the cluster from that member: {restore}"
-        )
-    if wrong := hashes.damaged or replaceable(state):
-        return _advice_for_minority(state, membership, wrong, restore)
-    return _advice_without_result(state, membership)
-
-
-def _advice_without_result(state: ClusterState, membership: Membership) -> str:
+def is_proven_redundant(state: ClusterState, member: str) -> bool:
+    """Return whether the last comparison, minutes ago, has shown that all voters have the same data as `member`."""
     hashes = state.record.maintenance.hashes
-    if hashes.failure:
-        return f"Their hashes can't be compared: {hashes.failure}"
-    if state.observed.cluster.reported.drops_fields:
-        return "To let the operator compare their hashes, apply the CRDs of its release"
-    if absent := sorted(membership.voters.keys() - membership.serving):
-        return f"The operator waits for {', '.join(absent)} to serve, so that it can compare all hashes"
-    if has_alarm(state) and not hashes.groups and (hashes.during_alarm or membership.size == 1):
-        found = "The hashes of all members are equal" if membership.size > 1 else "There is no member to compare with"
-        return f"{found}. If the data is right, run etcdctl alarm disarm. Otherwise restore a backup"
-    return "The operator is comparing their hashes"
+    all_agreed = hashes.agreed_at == hashes.tried_at and not hashes.groups and not hashes.failure
+    is_complete = {member, *state.record.voters} <= {*hashes.compared}
+    return all_agreed and is_complete and is_recent(state, hashes.agreed_at, PROOF_LASTS)
 
 
-def _advice_for_minority(state: ClusterState, membership: Membership, wrong: tuple[str, ...], restore: str) -> str:
-    """Deleting a claim is only advised if the other members are a quorum without it."""
-    names, others = ", ".join(wrong), membership.remaining - {*wrong}
-    why = None if state.record.maintenance.hashes.damaged else why_not_repaired(state)
-    what = (
-        f"The operator is replacing {names}"
-        if why is None
-        else f"The data of {names} is damaged, so it gets no clients. {why}"
-    )
-    if len(others) < quorum(membership.size) and (absent := membership.voters.keys() - others - {*wrong}):
-        return (
-            f"{what}. Without {', '.join(sorted(absent))}, the other members are no quorum. Bring that back, or "
-            f"continue with the data of a member that isn't damaged: {restore}"
-        )
-    if why is None or len(others) < quorum(membership.size):
-        return what
-    return f"{what}. To replace it yourself, delete the claim of {wrong[0]} and then its Pod"
+def unproven_removal(state: ClusterState, membership: Membership) -> str | None:
+    """Return the healthy member that leaves once all hashes were compared; None if no removal waits for that.
+
+    If the comparison fails, the member leaves all the same, and its claim is kept.
+    """
+    leaving = state.record.removing
+    if leaving is None or leaving.cause is not RemovalCause.SCALE_DOWN or is_proven_redundant(state, leaving.member):
+        return None
+    can_answer = leaving.member in membership.in_quorum and not is_stopping(state, leaving.member)
+    is_due = can_compare(state) and not state.record.maintenance.hashes.failure
+    return leaving.member if can_answer and is_due else None
+
+
+def _is_due_in_doubt(state: ClusterState, membership: Membership) -> bool:
+    hashes, voters = state.record.maintenance.hashes, membership.voters.keys()
+    has_left = any(name not in voters for group in hashes.groups for name in group)
+    if membership.serving != {*hashes.compared} or hashes.failure or (has_left and membership.serving == voters):
+        return True
+    # Only a claim may still say that the members differ, for example after the status was lost.
+    is_unconfirmed = not hashes.groups and any(state.saved_states.get(name) in BY_HASH for name in membership.serving)
+    return not is_recent(state, hashes.tried_at, AGAIN_IF_URGENT if is_unconfirmed else AGAIN)
+
+
+def _is_routine_due(state: ClusterState, membership: Membership) -> bool:
+    record, hashes = state.record, state.record.maintenance.hashes
+    if membership.serving != membership.voters.keys() or membership.learners or record.maintenance.turn is not None:
+        return False
+    if not membership.serving <= {*hashes.compared}:
+        return True
+    if not membership.serving <= {*hashes.trusted}:
+        # A member that keeps lagging must not cause one comparison after the other.
+        is_awaited = record.maintenance.running is not None or NO_SPACE in state.observed.etcd.alarms
+        return not is_recent(state, hashes.tried_at, AGAIN_IF_URGENT if is_awaited else AGAIN)
+    return is_open(state) and not is_recent(state, hashes.agreed_at, ROUTINE)
+
+
+def awaits_comparison(state: ClusterState, membership: Membership) -> bool:
+    """Return whether no member may restart yet: each might get the database of a leader that is damaged."""
+    hashes = state.record.maintenance.hashes
+    if state.spec.maintenance is None or membership.size == 1 or hashes.failure:
+        return False
+    return not membership.serving <= {*hashes.trusted} or is_comparison_due(state, membership)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import may_promote
 from etcd_operator.observation import Cause, Unknown
-from etcd_operator.plan.facts.credentials import bootstrap_disabled
+from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
 from etcd_operator.plan.facts.placement import has_image
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_operator.observation import Cause, Unknown
-from etcd_operator.plan.facts.credentials import may_bootstrap
+from etcd_operator.plan.facts.bootstrap import may_bootstrap
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.record import RemovalCause
 
@@ -49,8 +49,8 @@ class NodeOutage:
 def loss(state: ClusterState, member: str) -> Loss | None:
     """Return why `member` is lost; None if it responds or may come back."""
     if member in state.record.superseded:
-        words = f"{member} may have data from before the rollback that a user has accepted"
-        return Loss(RemovalCause.DATA_LOST, words, state.observed.at)
+        message = f"{member} may have data from before the rollback that a user has accepted"
+        return Loss(RemovalCause.DATA_LOST, message, state.observed.at)
     view = state.observed.etcd.views.get(member)
     if view is not None and (view.healthy or view.reads_ok) and not _wrong_member_data(state, member):
         return None
@@ -69,15 +69,15 @@ def _data_lost(state: ClusterState, member: str) -> Loss | None:
     if may_bootstrap(state, member) and not _is_corrupted_before_joining(state, pod):
         return None
     if claim is None:
-        words = f"the claim of {member} is gone, and its data with it"
+        message = f"the claim of {member} is gone, and its data with it"
     elif claim.lost:
-        words = f"Kubernetes reports that the volume of claim {member} is gone"
+        message = f"Kubernetes reports that the volume of claim {member} is gone"
     elif pod is not None and pod.problem is not None and pod.problem.cause in _DATA:
         # After an accepted rollback, its next attempt passes the start check.
-        words = pod.problem.message if pod.problem.revision is None or member in outdated(state) else ""
+        message = pod.problem.message if pod.problem.revision is None or member in outdated(state) else ""
     else:
-        words = _wrong_member_data(state, member)
-    return Loss(RemovalCause.DATA_LOST, words, observed.at) if words else None
+        message = _wrong_member_data(state, member)
+    return Loss(RemovalCause.DATA_LOST, message, observed.at) if message else None
 
 
 def _is_corrupted_before_joining(state: ClusterState, pod: Pod | None) -> bool:
@@ -109,8 +109,8 @@ def node_outage(state: ClusterState, member: str) -> NodeOutage | None:
     since = node.since if state.observed.node_of_missing_pod(member) else _away_since(node, pod)
     if since is None:
         return None
-    words = f"node {node.name} has not been ready" if node.exists else f"node {node.name} has been gone"
-    return NodeOutage(f"{words} since {since:%Y-%m-%d %H:%M:%S} UTC", since)
+    message = f"node {node.name} has not been ready" if node.exists else f"node {node.name} has been gone"
+    return NodeOutage(f"{message} since {since:%Y-%m-%d %H:%M:%S} UTC", since)
 
 
 def node_is_back(state: ClusterState, member: str) -> bool:

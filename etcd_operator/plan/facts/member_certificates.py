@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.certificates import is_dns_name
 from etcd_operator.api.cluster import ClientTLS
-from etcd_operator.resources.authorities import ca_names
+from etcd_operator.resources.ca import ca_names
 from etcd_operator.resources.names import member_host, server_names
 from etcd_operator.resources.secret import SERVER_NAME
 from etcd_operator.resources.trust import PEER, generation_key, marker, trust_of_pod

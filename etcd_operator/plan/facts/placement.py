@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import may_remove_dead, may_remove_healthy
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.hashes import outvoted
+from etcd_operator.plan.facts.corruption import outvoted
 from etcd_operator.plan.facts.loss import claim_terminating, loss
 from etcd_operator.plan.facts.volumes import volume_replacement_reason
 from etcd_operator.resources.pod import image

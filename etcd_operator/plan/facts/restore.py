@@ -253,23 +253,23 @@ def backup_problem(
     """Return why the backup that the agent has found can't be restored; None if it can, as far as its manifest says."""
     path = found.path
     if found.problem:
-        words = f"{path} can't be restored: {found.problem}"
-        return BlockReason.BACKUP_REJECTED, f"{words}; {settings.advice('path')} to another backup"
+        message = f"{path} can't be restored: {found.problem}"
+        return BlockReason.BACKUP_REJECTED, f"{message}; {settings.advice('path')} to another backup"
     if settings.in_place and path != settings.path:
-        words = f"{settings.path} is not one backup, and the newest one may contain the mistake"
+        message = f"{settings.path} is not one backup, and the newest one may contain the mistake"
         way = f"{settings.advice('path')} to the status.path of an EtcdBackup from before it"
-        return BlockReason.BACKUP_REJECTED, f"{words}: {way}"
+        return BlockReason.BACKUP_REJECTED, f"{message}: {way}"
     if found.encrypted and settings.identity_secret_name is None:
-        words = f"{path} is encrypted: {settings.advice('identitySecretName')} to a Secret with the private key"
-        return BlockReason.BACKUP_REJECTED, words
+        message = f"{path} is encrypted: {settings.advice('identitySecretName')} to a Secret with the private key"
+        return BlockReason.BACKUP_REJECTED, message
     if problem := _version_problem(state, found.etcd_version):
         return BlockReason.BACKUP_REJECTED, f"{path} {problem}"
     size, capacity = found.size, volume(state.spec)
     if size * 10 > capacity * 9:
-        words = (
+        message = (
             f"{path} needs {rounded(size)}, but volumes have {rounded(capacity)}: set storage.size to twice the backup"
         )
-        return BlockReason.BACKUP_REJECTED, words
+        return BlockReason.BACKUP_REJECTED, message
     return None
 
 
@@ -292,11 +292,11 @@ def _in_place_problem(
 ) -> tuple[BlockReason, str] | None:
     """Return what shows that there is newer data than the restored one."""
     if has_used_data(state, pod):
-        words = (
+        message = (
             f"etcd has already run on the volume of {pod.meta.name}, so this restore may have completed before, and "
             "Kubernetes was put back to an earlier moment: that volume may have the newest data"
         )
-        return BlockReason.STATUS_LOST, f"{words}; delete the EtcdRestore, and restore from that volume"
+        return BlockReason.STATUS_LOST, f"{message}; delete the EtcdRestore, and restore from that volume"
     snapshot, backup = pod.reports.snapshot, state.observed.source_backup
     if settings.volumes is None or settings.volumes.claim_name is not None or snapshot is None or backup is None:
         return None
@@ -304,8 +304,10 @@ def _in_place_problem(
     if isinstance(backup, Unknown):
         return BlockReason.NO_USABLE_VOLUME, f"a backup may be newer, but they can't be read: {backup.reason}; {way}"
     if snapshot.revision < backup.revision:
-        words = f"{recorded.path} has revision {snapshot.revision}, but the backup {backup.path} has {backup.revision}"
-        return BlockReason.NO_USABLE_VOLUME, f"{words}: restore that backup; {way}"
+        message = (
+            f"{recorded.path} has revision {snapshot.revision}, but the backup {backup.path} has {backup.revision}"
+        )
+        return BlockReason.NO_USABLE_VOLUME, f"{message}: restore that backup; {way}"
     return None
 
 
@@ -315,29 +317,29 @@ def _snapshot_problem(
     """Return why etcd shouldn't start on the restored data."""
     snapshot, size = pod.reports.snapshot, 0 if pod.reports.published is None else pod.reports.published.database_bytes
     if snapshot is None:
-        words = f"container {FETCH} of Pod {pod.meta.name} has not reported what {recorded.path} contains"
-        return BlockReason.RESTORE_FAILED, f"{words}: remove containers that webhooks inject"
+        message = f"container {FETCH} of Pod {pod.meta.name} has not reported what {recorded.path} contains"
+        return BlockReason.RESTORE_FAILED, f"{message}: remove containers that webhooks inject"
     if CORRUPT in snapshot.alarms and not settings.accept_corrupt:
-        words = (
+        message = (
             f"{recorded.path} was taken while etcd reported corrupt data: choose an older backup, or "
             f"{settings.advice('acceptCorrupt')} to true"
         )
-        return BlockReason.BACKUP_REJECTED, words
+        return BlockReason.BACKUP_REJECTED, message
     if snapshot.authentication and state.spec.tls.client is not ClientTLS.MUTUAL:
         way = (
             "delete the EtcdRestore, and restore into another EtcdCluster"
             if settings.in_place
             else "delete this EtcdCluster, and create it"
         )
-        words = (
+        message = (
             f"authentication is enabled in {recorded.path}, and the operator only has a user if tls.client is Mutual: "
             f"{way} with tls.client: Mutual"
         )
-        return BlockReason.BACKUP_REJECTED, words
+        return BlockReason.BACKUP_REJECTED, message
     if problem := _version_problem(state, snapshot.storage_version):
         return BlockReason.BACKUP_REJECTED, f"{recorded.path} {problem}"
     quota = tuning(state.spec_of(state.record.voters[0])).quota
     if size >= quota:
-        words = f"the restored database has {rounded(size)}, and etcd's quota is {rounded(quota)}"
-        return BlockReason.QUOTA, f"{words}: set a larger etcd.quota or storage.size"
+        message = f"the restored database has {rounded(size)}, and etcd's quota is {rounded(quota)}"
+        return BlockReason.QUOTA, f"{message}: set a larger etcd.quota or storage.size"
     return None

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.cluster import Resize
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.credentials import may_bootstrap
+from etcd_operator.plan.facts.bootstrap import may_bootstrap
 from etcd_operator.resources.quantity import quantity, whole_number
 
 if TYPE_CHECKING:
@@ -33,8 +33,8 @@ def volume_mismatch(state: ClusterState, member: str) -> str | None:
             f"its volume is of StorageClass {claim.class_name or 'none'}, and {storage.storage_class_name} is requested"
         )
     if is_too_small(state, claim) and not _may_expand(state, claim):
-        words = f"its volume has {quantity(claim.volume_bytes)}, and {storage.size} is requested"
-        return f"{words}, but StorageClass {claim.class_name or 'none'} doesn't allow expansion"
+        message = f"its volume has {quantity(claim.volume_bytes)}, and {storage.size} is requested"
+        return f"{message}, but StorageClass {claim.class_name or 'none'} doesn't allow expansion"
     return None
 
 

@@ -19,11 +19,11 @@ from etcd_operator.api.restore import InPlacePhase as Phase
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.check import combined
-from etcd_operator.plan.facts.credentials import unusable_cas
+from etcd_operator.plan.facts.ca import unusable_cas
 from etcd_operator.plan.facts.data_state import verdicts
 from etcd_operator.plan.facts.in_place import is_needless, last_revision, may_start
-from etcd_operator.plan.in_place.fence import abandoned, fence, fence_blocker, stop_unused
 from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, prepare
+from etcd_operator.plan.in_place.stopping import abandoned, fence, fence_blocker, stop_unused
 from etcd_operator.plan.in_place.views import earlier_uids, new_view, old_view
 from etcd_operator.plan.model import Awaited, Blocker, Delete, Plan, save
 from etcd_operator.plan.restore_pods import deletion
@@ -80,9 +80,9 @@ def _begin(state: ClusterState, restores: tuple[RestoreRequest, ...]) -> Plan | 
     request = next((each for each in restores if may_start(state, each.spec)), None)
     if request is None or not state.spec.replicas:
         return None
-    words = f"EtcdRestore {request.meta.name} will replace cluster {hex_id(request.spec.cluster_id)}"
+    message = f"EtcdRestore {request.meta.name} will replace cluster {hex_id(request.spec.cluster_id)}"
     run = InPlace(request.meta.name, request.meta.uid, Phase.PREPARING, MembershipRecord(), last_revision(state))
-    return save(Action.PREPARE_RESTORE, words, replace(state.record, in_place=replace(run, message=words)))
+    return save(Action.PREPARE_RESTORE, message, replace(state.record, in_place=replace(run, message=message)))
 
 
 def _dispute(state: ClusterState, request: RestoreRequest) -> Blocker | None:
@@ -97,8 +97,8 @@ def _dispute(state: ClusterState, request: RestoreRequest) -> Blocker | None:
     undecided = found & {DataState.DISPUTED, DataState.UNVERIFIED}
     if not undecided or not found <= ONLY_IF_NAMED:
         return None
-    words = f"{min(filter(None, undecided)).meaning}: choose a member, and {source.advice('volumes.claimName')}"
-    return Blocker("", BlockReason.NO_USABLE_VOLUME, words)
+    message = f"{min(filter(None, undecided)).meaning}: choose a member, and {source.advice('volumes.claimName')}"
+    return Blocker("", BlockReason.NO_USABLE_VOLUME, message)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,13 +123,13 @@ class _Moment:
         if not self.state.spec.replicas:
             return self.held(BlockReason.RESTORE_FAILED, "spec.replicas of the EtcdCluster is 0: set it to 1 or more")
         if self.old.accepts_clients and (lost := unusable_cas(self.state)):
-            words = "; ".join(f"Secret {name}: {problem}" for name, problem in lost.items())
-            return self.held(BlockReason.CA_UNUSABLE, f"new members can't get certificates: {words}")
+            message = "; ".join(f"Secret {name}: {problem}" for name, problem in lost.items())
+            return self.held(BlockReason.CA_UNUSABLE, f"new members can't get certificates: {message}")
         return self._preparing(request) if phase is Phase.PREPARING else self._stopping(request)
 
-    def held(self, reason: BlockReason, words: str) -> Plan:
+    def held(self, reason: BlockReason, message: str) -> Plan:
         """Return the plan in which the restore doesn't go on. An old cluster that still runs is managed."""
-        plan = Plan(Action.BLOCKED, words, self.new, blocked=(Blocker("", reason, words),))
+        plan = Plan(Action.BLOCKED, message, self.new, blocked=(Blocker("", reason, message),))
         return self._beside_old(plan, "waiting") if self.run.phase is Phase.PREPARING else self._saving(plan, "waiting")
 
     def cancelling(self) -> Plan:
@@ -153,8 +153,8 @@ class _Moment:
             *filter(None, (deletion(self.state, pod, f"Pod {name} is no longer needed") for name, pod in pods.items())),
             *(Delete(Kind.SECRET, each.meta, f"{each.meta.name} will not start") for each in secrets),
         )
-        words = f"deleting the objects of {', '.join(sorted({*pods, *(each.meta.name for each in secrets)}))}"
-        return Plan(Action.CANCEL_RESTORE, words, self.new, steps, requeue_after=1.0)
+        message = f"deleting the objects of {', '.join(sorted({*pods, *(each.meta.name for each in secrets)}))}"
+        return Plan(Action.CANCEL_RESTORE, message, self.new, steps, requeue_after=1.0)
 
     def _preparing(self, request: RestoreRequest) -> Plan:
         spec = request.spec
@@ -166,13 +166,13 @@ class _Moment:
         ):
             return self._beside_old(plan, self._progress(plan))
         if spec.paused:
-            words = "paused: set paused to false to stop the members and replace their data"
-            waits = replace(plan or Plan(Action.PREPARE_RESTORE, "", self.new), message=words, awaits=Awaited.USER)
+            message = "paused: set paused to false to stop the members and replace their data"
+            waits = replace(plan or Plan(Action.PREPARE_RESTORE, "", self.new), message=message, awaits=Awaited.USER)
             return self._beside_old(waits, PAUSED)
         if blocker := _dispute(self.state, request) or fence_blocker(self.state, request):
             return self.held(blocker.reason, blocker.message)
-        words = f"stopping all members for EtcdRestore {self.run.name}"
-        return self._saving(save(Action.STOP_CLUSTER, words, self.new), "stopping members", phase=Phase.STOPPING)
+        message = f"stopping all members for EtcdRestore {self.run.name}"
+        return self._saving(save(Action.STOP_CLUSTER, message, self.new), "stopping members", phase=Phase.STOPPING)
 
     def _stopping(self, request: RestoreRequest) -> Plan:
         if plan := fence(self.state, request):
@@ -180,10 +180,10 @@ class _Moment:
         plan = self._prepare(request)
         if plan.record != self.new or not is_prepared(self.new):
             return self._saving(plan, self._progress(plan), phase=Phase.RESTORING)
-        words = f"the old members have stopped: starting {', '.join(self.new.all_members)}"
+        message = f"the old members have stopped: starting {', '.join(self.new.all_members)}"
         old = replace(self.old, abandoned=tuple((dict(self.old.abandoned) | dict(abandoned(self.state))).items()))
         return self._saving(
-            save(Action.START_CLUSTER, words, self.new), "starting members", phase=Phase.STARTING, old=old
+            save(Action.START_CLUSTER, message, self.new), "starting members", phase=Phase.STARTING, old=old
         )
 
     def _starting(self, request: RestoreRequest) -> Plan:
@@ -201,7 +201,7 @@ class _Moment:
         record = replace(
             plan.record,
             replaces=tuple(dict.fromkeys((*old.replaces, *earlier_uids(self.state, request.spec)))),
-            replaced=(*old.replaced, replaced)[-REPLACED_KEPT:],
+            former_clusters=(*old.former_clusters, replaced)[-REPLACED_KEPT:],
             abandoned=old.abandoned,
             maintenance=Maintenance(request=old.maintenance.request),
         )

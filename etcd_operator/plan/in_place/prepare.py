@@ -13,7 +13,7 @@ from etcd_operator.plan.in_place.volumes import select_volume
 from etcd_operator.plan.model import Blocker, Create, Delete, Plan
 from etcd_operator.plan.restore_pods import deletion
 from etcd_operator.plan.rules.restore import record_restored, restart_restore, restore_first_member, select_backup
-from etcd_operator.plan.rules.upgrades import set_version
+from etcd_operator.plan.rules.versions import set_version
 from etcd_operator.record import PendingCleanup
 from etcd_operator.resources.claim import member_claim
 from etcd_operator.resources.kinds import Kind
@@ -99,20 +99,20 @@ def _claim_blockers(new: ClusterState) -> tuple[Blocker, ...]:
     claim = new.observed.claims.get(new.record.voters[0]) if new.record.restoring else None
     if claim is None or claim.problem is None:
         return ()
-    words = f"claim {claim.member}: {claim.problem.message}"
-    return (Blocker("restore the first member", BlockReason.VOLUME_UNAVAILABLE, words),)
+    message = f"claim {claim.member}: {claim.problem.message}"
+    return (Blocker("restore the first member", BlockReason.VOLUME_UNAVAILABLE, message),)
 
 
 def _with_remedy(old: ClusterState, request: RestoreRequest, blocker: Blocker) -> Blocker:
     """Add what a user can do if the Pod that restores the first member finds no node."""
     if blocker.reason is not BlockReason.UNSCHEDULABLE:
         return blocker
-    words = blocker.message.rstrip(".")
+    message = blocker.message.rstrip(".")
     if request.spec.source.volumes is not None:
-        words += (
+        message += (
             "; the source volume and the new one must be mounted on the same node: if the source is lost, delete the "
             "EtcdRestore and apply it again"
         )
     if old.observed.pods:
-        words += "; if there is no room beside the running members, set stopFirst: true"
-    return replace(blocker, message=words)
+        message += "; if there is no room beside the running members, set stopFirst: true"
+    return replace(blocker, message=message)

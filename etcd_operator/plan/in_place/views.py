@@ -76,7 +76,7 @@ def _kept_ca(state: ClusterState, uids: tuple[str, ...]) -> str | None:
 
 def _source_version(old: MembershipRecord, spec: RestoreSpec) -> str | None:
     """Return the version that wrote the source's logs, if known. A later one may be unable to read them."""
-    versions = {each.cluster_id: each.version for each in old.replaced}
+    versions = {each.cluster_id: each.version for each in old.former_clusters}
     if spec.uses_own_volumes:
         return old.target_version if old.accepts_clients else None
     return None if spec.source.volumes is None else versions.get(spec.source.volumes.cluster_id)

@@ -13,7 +13,7 @@ from etcd_operator.plan.facts.data_state import verdicts
 from etcd_operator.plan.facts.in_place import is_away, is_off, source_claims
 from etcd_operator.plan.facts.minimum_revision import minimum_revision
 from etcd_operator.plan.facts.restore import is_built_from
-from etcd_operator.plan.in_place.fence import stopped_nodes_command
+from etcd_operator.plan.in_place.stopping import stopped_nodes_command
 from etcd_operator.plan.model import Blocker, Plan, save
 from etcd_operator.plan.restore_pods import next_step
 from etcd_operator.plan.rules.restore import first_record, new_revision
@@ -65,12 +65,12 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
     good = (survey.logs.keys() & voters) - survey.verdicts.keys()
     majority = bool(voters) and len(good) >= quorum(len(voters))
     if survey.awaited and not majority:
-        words = f"inspecting the volumes of {', '.join(survey.awaited)}"
-        return Plan(Action.INSPECT_VOLUMES, words, new.record, tuple(survey.steps), tuple(survey.blocked), 1.0)
+        message = f"inspecting the volumes of {', '.join(survey.awaited)}"
+        return Plan(Action.INSPECT_VOLUMES, message, new.record, tuple(survey.steps), tuple(survey.blocked), 1.0)
     without = "".join(f"; {name}: {why}" for name, why in survey.useless.items())
     if not survey.logs:
-        words = f"no volume has a usable log of cluster {hex_id(source.cluster_id)}{without or _no_claim(source)}"
-        return _blocked(new, request, survey, words)
+        message = f"no volume has a usable log of cluster {hex_id(source.cluster_id)}{without or _no_claim(source)}"
+        return _blocked(new, request, survey, message)
     # Any other volume may have the history of a higher term that was rolled back.
     name = max(good if majority else survey.logs, key=lambda each: _rank(survey, each, voters))
     log = survey.logs[name]
@@ -87,15 +87,15 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
         volume=SourceVolume(name, log.term, log.index, log.data_bytes, majority),
         source_cluster_id=hex_id(source.cluster_id),
     )
-    words = f"{name} has the best log of {len(survey.logs)}, up to term {log.term} and index {log.index}{without}"
-    return save(Action.INSPECT_VOLUMES, words, first_record(new, restore))
+    message = f"{name} has the best log of {len(survey.logs)}, up to term {log.term} and index {log.index}{without}"
+    return save(Action.INSPECT_VOLUMES, message, first_record(new, restore))
 
 
-def _blocked(new: ClusterState, request: RestoreRequest, survey: _Survey, words: str) -> Plan:
+def _blocked(new: ClusterState, request: RestoreRequest, survey: _Survey, message: str) -> Plan:
     if request.spec.source.volumes and not request.spec.source.volumes.claim_name and survey.has(*ONLY_IF_NAMED):
-        words += f". To use a volume all the same, {request.spec.source.advice('volumes.claimName')}"
-    blocker = Blocker(_ACTION, BlockReason.NO_USABLE_VOLUME, words)
-    return Plan(Action.INSPECT_VOLUMES, words, new.record, blocked=(blocker,))
+        message += f". To use a volume all the same, {request.spec.source.advice('volumes.claimName')}"
+    blocker = Blocker(_ACTION, BlockReason.NO_USABLE_VOLUME, message)
+    return Plan(Action.INSPECT_VOLUMES, message, new.record, blocked=(blocker,))
 
 
 def _rank(survey: _Survey, name: str, voters: tuple[str, ...]) -> tuple[bool, int, int, int, str]:
@@ -191,15 +191,17 @@ def _blocker(state: ClusterState, request: RestoreRequest, claim: Claim, pod: Re
         pod.error or (pod.problem.message if pod.problem else "") or ("it has reported no log" if pod.succeeded else "")
     )
     if node is not None and is_away(state, node):
-        words = (
+        message = (
             f"{name} may have the last writes, but node {node} is not ready. Bring it back, or switch it off and run: "
             f"{stopped_nodes_command(state, request, {node})}"
         )
     elif why:
-        words = f"{name} can't be inspected: {why}; to do without it, {request.spec.source.advice('volumes.claimName')}"
+        message = (
+            f"{name} can't be inspected: {why}; to do without it, {request.spec.source.advice('volumes.claimName')}"
+        )
     else:
         return None
-    return Blocker(_ACTION, BlockReason.NO_USABLE_VOLUME, words)
+    return Blocker(_ACTION, BlockReason.NO_USABLE_VOLUME, message)
 
 
 def _node(state: ClusterState, claim: Claim) -> str | None:

@@ -79,7 +79,7 @@ def _delete(backup: Backup, why: str) -> Iterator[Step]:
 def _after_restore(state: ClusterState, settings: BackupSettings, backups: Sequence[Backup]) -> Iterator[Step]:
     """Back up a cluster that has replaced another one. Until then, the newest backup is that of the old cluster."""
     cluster_id = hex_id(state.record.cluster_id or 0)
-    if not state.record.replaced or any(each.cluster_id == cluster_id for each in backups):
+    if not state.record.former_clusters or any(each.cluster_id == cluster_id for each in backups):
         return
     tested = settings.restore_test is not RestoreTests.NEVER
     body = backup_after_restore(state.identity, cluster_id, state.observed.at, restore_test=tested)

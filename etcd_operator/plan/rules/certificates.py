@@ -9,8 +9,8 @@ from etcd_operator.api.cluster import ClientTLS, PeerTLS
 from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Unknown
 from etcd_operator.pki import KeyPair, Profile, certificates, reissue_reason
-from etcd_operator.plan.facts.credentials import ca_secrets, initial_cluster_value, may_create_ca, unusable_cas
-from etcd_operator.plan.facts.logins import next_credentials
+from etcd_operator.plan.facts.bootstrap import initial_cluster_value
+from etcd_operator.plan.facts.ca import ca_secrets, may_create_ca, unusable_cas
 from etcd_operator.plan.facts.member_certificates import (
     generation_texts,
     has_gateway_certificate,
@@ -19,6 +19,7 @@ from etcd_operator.plan.facts.member_certificates import (
 )
 from etcd_operator.plan.facts.minimum_revision import minimum_revision_texts
 from etcd_operator.plan.facts.own_secrets import first_keys
+from etcd_operator.plan.facts.user_secrets import next_credentials
 from etcd_operator.plan.model import Certificate, CreateCA, KeepCA, Plan, SecretContent, WriteSecret
 from etcd_operator.plan.state import act
 from etcd_operator.resources import secret as keys

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.client import CORRUPT
-from etcd_operator.plan.facts.comparisons import is_comparison_due, unproven_removal
-from etcd_operator.plan.facts.hashes import has_alarm, is_expendable, is_in_doubt, outvoted
+from etcd_operator.plan.facts.corruption import has_alarm, is_expendable, is_in_doubt, outvoted
+from etcd_operator.plan.facts.hashes import is_comparison_due, unproven_removal
 from etcd_operator.plan.facts.placement import can_remove, leadership_target
 from etcd_operator.plan.graceful_stop import stop_traffic, transfer_leadership
 from etcd_operator.plan.model import CompareHashes, DisarmAlarms, Plan, Remove

@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
-from etcd_operator.plan.facts.comparisons import PROOF_LASTS
 from etcd_operator.plan.facts.data_state import may_have_data, verdicts
+from etcd_operator.plan.facts.hashes import PROOF_LASTS
 from etcd_operator.plan.facts.window import is_recent
 from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Delete, Patch, Plan, save

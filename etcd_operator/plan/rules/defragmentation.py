@@ -13,10 +13,10 @@ from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.client import NO_SPACE
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts import space
-from etcd_operator.plan.facts.comparisons import awaits_comparison
+from etcd_operator.plan.facts import defragmentation
+from etcd_operator.plan.facts.hashes import awaits_comparison
 from etcd_operator.plan.facts.loss import claim_terminating
-from etcd_operator.plan.facts.restarts import next_restart
+from etcd_operator.plan.facts.rollout import next_restart
 from etcd_operator.plan.facts.window import is_open, now
 from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Compact, DisarmAlarms, Plan, save
@@ -47,35 +47,39 @@ def advance_round(state: ClusterState) -> Plan | None:
 
 
 def _begin(state: ClusterState, membership: Membership) -> Plan | None:
-    need = space.need(state, membership)
-    if need is None or _hindrance(state, membership, need.cause) or space.obstacle(state, membership, need.members):
+    need = defragmentation.need(state, membership)
+    if (
+        need is None
+        or _hindrance(state, membership, need.cause)
+        or defragmentation.obstacle(state, membership, need.members)
+    ):
         return None
     before = state.record.maintenance
     begun = replace(before, round=Round(need.cause, now(state), need.members))
     if need.cause is RoundCause.NO_SPACE:
-        begun = replace(begun, repairs=(*space.recent_repairs(state), now(state)))
+        begun = replace(begun, repairs=(*defragmentation.recent_repairs(state), now(state)))
     if need.cause is RoundCause.REQUESTED:
-        begun = replace(begun, request=space.request(state))
+        begun = replace(begun, request=defragmentation.request(state))
     why = f"defragmenting {', '.join(need.members)}: {_WHY[need.cause]}"
     return save(_ACTION, why, replace(state.record, maintenance=begun))
 
 
 def _next_turn(state: ClusterState, membership: Membership, running: Round) -> Plan | None:
     """Choose the next member, the leader last. A member without free space doesn't restart."""
-    found = space.databases(state, membership)
+    found = defragmentation.databases(state, membership)
 
     def is_wanted(name: str) -> bool:
         if name not in found:
             return name in state.record.voters and (running.cause is not RoundCause.FRAGMENTED or is_open(state))
-        is_due = running.cause is not RoundCause.FRAGMENTED or space.is_due(state, found[name])
-        return is_due and found[name].size - found[name].in_use >= space.MEBIBYTE
+        is_due = running.cause is not RoundCause.FRAGMENTED or defragmentation.is_due(state, found[name])
+        return is_due and found[name].size - found[name].in_use >= defragmentation.MEBIBYTE
 
     pending = tuple(filter(is_wanted, running.pending))
     is_full = NO_SPACE in state.observed.etcd.alarms and state.spec.maintenance is not None
     # The repair compacts first, so it doesn't continue another round.
     if not pending or is_full is not (running.cause is RoundCause.NO_SPACE):
         return _finish(state, running)
-    if _hindrance(state, membership, running.cause) or space.obstacle(state, membership, pending):
+    if _hindrance(state, membership, running.cause) or defragmentation.obstacle(state, membership, pending):
         return None
     member = min(pending, key=lambda name: (name == membership.leader, name))
     turn = Turn(member, state.observed.pods[member].meta.uid, found[member].size, now(state))
@@ -115,7 +119,9 @@ def _why_not_now(state: ClusterState, running: Round, turn: Turn) -> str | None:
     if membership is None:
         return "there is no quorum"
     without_turn = state.with_record(replace(state.record, maintenance=idle))
-    return _hindrance(without_turn, membership, running.cause) or space.obstacle(state, membership, (turn.member,))
+    return _hindrance(without_turn, membership, running.cause) or defragmentation.obstacle(
+        state, membership, (turn.member,)
+    )
 
 
 def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -> str | None:
@@ -135,7 +141,7 @@ def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -
     }
     if cause is not RoundCause.NO_SPACE:
         restores = () if isinstance(state.observed.restores, Unknown) else state.observed.restores
-        done = {each.restore_uid for each in record.replaced}
+        done = {each.restore_uid for each in record.former_clusters}
         found |= {
             "the cluster is being resized": record.joining or len(record.voters) != state.spec.replicas,
             "a restore is being prepared": any(each.meta.uid not in done for each in restores),
@@ -155,7 +161,11 @@ def _saving(state: ClusterState, changed: Round, why: str) -> Plan:
 
 
 def _size(size: int) -> str:
-    return quantity(size // space.MEBIBYTE * space.MEBIBYTE) if size >= space.MEBIBYTE else f"{size} bytes"
+    return (
+        quantity(size // defragmentation.MEBIBYTE * defragmentation.MEBIBYTE)
+        if size >= defragmentation.MEBIBYTE
+        else f"{size} bytes"
+    )
 
 
 def repair_no_space(state: ClusterState) -> Plan | None:
@@ -163,15 +173,15 @@ def repair_no_space(state: ClusterState) -> Plan | None:
     membership = state.membership
     if membership is None or membership.leader is None or state.record.maintenance.turn is not None:
         return None
-    match space.no_space_repair(state, membership):
-        case space.Repair.COMPACT:
+    match defragmentation.no_space_repair(state, membership):
+        case defragmentation.Repair.COMPACT:
             step = Compact(
                 tuple(sorted(membership.serving)),
-                space.newest_revision(membership),
+                defragmentation.newest_revision(membership),
                 "compacting all old revisions: the database has reached its quota",
             )
             return act(state, Action.COMPACT, step)
-        case space.Repair.DISARM:
+        case defragmentation.Repair.DISARM:
             why = "clearing the alarm NOSPACE: every member has room again"
             return act(state, Action.DISARM_ALARMS, DisarmAlarms(membership.leader, why, only=NO_SPACE))
         case _:
@@ -181,11 +191,11 @@ def repair_no_space(state: ClusterState) -> Plan | None:
 def await_round(state: ClusterState) -> Plan | None:
     """Report what a round waits for. If a member has a problem, that is reported instead, unless a user is waiting."""
     membership, running = state.membership, state.record.maintenance.running
-    if not space.request(state) and any(pod.problem is not None for pod in state.observed.pods.values()):
+    if not defragmentation.request(state) and any(pod.problem is not None for pod in state.observed.pods.values()):
         return None
     if running is not None and running.turn is not None:
         return wait(state, _ACTION, f"waiting for {running.turn.member} to defragment and start", soon=True)
-    wanted = running or (membership and space.need(state, membership))
+    wanted = running or (membership and defragmentation.need(state, membership))
     cause = wanted.cause if wanted and (running or wanted.cause is not RoundCause.FRAGMENTED) else None
     why = membership and cause and _hindrance(state, membership, cause)
     return wait(state, Action.WAIT_FOR_MAINTENANCE, f"the defragmentation waits: {why}") if why else None

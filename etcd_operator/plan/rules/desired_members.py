@@ -14,10 +14,10 @@ from etcd_operator.api.cluster import WhenScaled
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import may_remove_dead
 from etcd_operator.observation import Cause, Unknown
-from etcd_operator.plan.facts.comparisons import is_proven_redundant
-from etcd_operator.plan.facts.credentials import bootstrap_disabled
+from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
+from etcd_operator.plan.facts.corruption import is_expendable
 from etcd_operator.plan.facts.data_state import may_have_data
-from etcd_operator.plan.facts.hashes import is_expendable
+from etcd_operator.plan.facts.hashes import is_proven_redundant
 from etcd_operator.plan.facts.loss import loss, node_is_back
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
@@ -67,10 +67,10 @@ def sync_membership(state: ClusterState) -> Plan | None:
         compared = tuple(name for name in record.maintenance.hashes.compared if name != ours)
         hashes = replace(record.maintenance.hashes, compared=compared)
         settled = replace(settled, maintenance=replace(record.maintenance, hashes=hashes))
-    words = [f"{name} is now a voter" for name in votes] + [
+    parts = [f"{name} is now a voter" for name in votes] + [
         f"{name} is no longer in etcd's member list" for name in (*removed, *dropped)
     ]
-    return save(Action.SYNC_MEMBERSHIP, "; ".join(words), settled)
+    return save(Action.SYNC_MEMBERSHIP, "; ".join(parts), settled)
 
 
 def _keeps_claim(state: ClusterState, removal: Removal) -> bool:
@@ -276,12 +276,12 @@ def _has_started(state: ClusterState, joining: str) -> bool:
 
 def _difference(before: MembershipRecord, after: MembershipRecord) -> str:
     """Describe the change of the record."""
-    words: list[str] = []
+    parts: list[str] = []
     if after.removing != before.removing:
-        words.append(_removal_message(before, after))
-    words += _named("will join", set(after.joining) - set(before.joining))
-    words += _named("will not join", set(before.joining) - set(after.joining))
-    return "; ".join(words)
+        parts.append(_removal_message(before, after))
+    parts += _named("will join", set(after.joining) - set(before.joining))
+    parts += _named("will not join", set(before.joining) - set(after.joining))
+    return "; ".join(parts)
 
 
 def _removal_message(before: MembershipRecord, after: MembershipRecord) -> str:

@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import quorum
-from etcd_operator.plan.facts.comparisons import can_compare, unproven_removal
-from etcd_operator.plan.facts.hashes import (
+from etcd_operator.plan.facts.corruption import (
     allows_repair,
     has_alarm,
     is_in_doubt,
@@ -16,6 +15,7 @@ from etcd_operator.plan.facts.hashes import (
     trusted_majority,
     why_not_repaired,
 )
+from etcd_operator.plan.facts.hashes import can_compare, unproven_removal
 from etcd_operator.plan.facts.window import now
 from etcd_operator.plan.model import Patch, Plan, save
 from etcd_operator.resources.data_state import BY_HASH, verdict_annotations

@@ -113,6 +113,6 @@ def stay_hibernated(state: ClusterState) -> Plan:
         return Plan(Action.HIBERNATED, "replicas is 0: no member runs, and every volume is kept", state.record)
     away = {name: outage.message for name in names if (outage := node_outage(state, name))}
     blocked = tuple(
-        Blocker(f"stop {name}", BlockReason.NODE, f"its Pod can't end: {words}") for name, words in away.items()
+        Blocker(f"stop {name}", BlockReason.NODE, f"its Pod can't end: {message}") for name, message in away.items()
     )
     return Plan(Action.HIBERNATE, f"waiting for {', '.join(names)} to stop", state.record, blocked=blocked)

@@ -9,12 +9,12 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.auth import keeps_clients_out
-from etcd_operator.plan.facts.credentials import bootstrap_disabled, may_bootstrap
-from etcd_operator.plan.facts.hashes import is_suspect
+from etcd_operator.plan.facts.bootstrap import bootstrap_disabled, may_bootstrap
+from etcd_operator.plan.facts.corruption import is_suspect
 from etcd_operator.plan.facts.joining import promotable
-from etcd_operator.plan.facts.restarts import is_next
 from etcd_operator.plan.facts.rollback import behind
+from etcd_operator.plan.facts.rollout import is_next
+from etcd_operator.plan.facts.users import keeps_clients_out
 from etcd_operator.plan.facts.volumes import is_too_small, volume_lost_before_use, volume_mismatch
 from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Create, Delete, Patch, Plan
@@ -82,8 +82,8 @@ def expand_volumes(state: ClusterState) -> Plan | None:
     claims = {name: claim for name in state.record.voters if (claim := state.observed.claims.get(name))}
     for name, claim in claims.items():
         if claim.expanding and claim.size <= asked:
-            words = f"waiting for the volume of {name} to have {quantity(claim.size)}"
-            return wait(state, _EXPAND, ": ".join(filter(None, (words, claim.expansion_message))))
+            message = f"waiting for the volume of {name} to have {quantity(claim.size)}"
+            return wait(state, _EXPAND, ": ".join(filter(None, (message, claim.expansion_message))))
     for name, claim in claims.items():
         if _needs_resize(state, claim) and volume_mismatch(state, name) is None and not claim.meta.deleting:
             size = state.spec.storage.size

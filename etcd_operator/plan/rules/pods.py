@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Cause
-from etcd_operator.plan.facts.credentials import bootstrap_disabled, may_bootstrap
+from etcd_operator.plan.facts.bootstrap import bootstrap_disabled, may_bootstrap
 from etcd_operator.plan.facts.loss import claim_terminating, node_is_back, node_outage
 from etcd_operator.plan.facts.placement import has_image, leaving_members
-from etcd_operator.plan.facts.restarts import all_fail, can_restart_now
+from etcd_operator.plan.facts.rollout import all_fail, can_restart_now
 from etcd_operator.plan.facts.volumes import volume_lost_before_use
 from etcd_operator.plan.model import Create, Delete, Patch, Plan
 from etcd_operator.plan.state import REQUEUE_SOON

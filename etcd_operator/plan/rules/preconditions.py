@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
-from etcd_operator.plan.facts.credentials import bootstrap_disabled
+from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
 from etcd_operator.plan.facts.versions import unsafe_version_reason
 from etcd_operator.plan.model import Blocker, Plan
 from etcd_operator.resources.kinds import Kind

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import may_remove_dead, may_remove_healthy, may_stop, needed_to_add, quorum
-from etcd_operator.plan.facts.credentials import initial_cluster_value
+from etcd_operator.plan.facts.bootstrap import initial_cluster_value
 from etcd_operator.plan.facts.joining import finds_no_place, is_ready_to_join, promotable
 from etcd_operator.plan.facts.loss import loss
 from etcd_operator.plan.facts.placement import leadership_target, on_cordoned_node

@@ -20,8 +20,7 @@ from etcd_operator.agent_api.name_set import may_have
 from etcd_operator.agent_api.reports import Snapshot
 from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Cause
-from etcd_operator.plan.facts.auth import is_settled
-from etcd_operator.plan.facts.credentials import bootstrap_disabled
+from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
 from etcd_operator.plan.facts.loss import loss, node_outage
 from etcd_operator.plan.facts.restore import (
     backup_problem,
@@ -36,6 +35,7 @@ from etcd_operator.plan.facts.restore import (
     wanted_pod,
 )
 from etcd_operator.plan.facts.running_backups import awaited_backup
+from etcd_operator.plan.facts.users import is_settled
 from etcd_operator.plan.model import Awaited, Delete, DisarmAlarms, Plan, save
 from etcd_operator.plan.restore_pods import NODE_LOST_AFTER, deletion, is_lost, is_on_lost_node, is_silent, next_step
 from etcd_operator.plan.state import act

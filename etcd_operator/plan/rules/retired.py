@@ -38,8 +38,8 @@ def forget_abandoned(state: ClusterState) -> Plan | None:
     if kept == record.abandoned:
         return None
     gone = (f"{member} on node {name}" for member, name in record.abandoned if (member, name) not in kept)
-    words = f"no longer out of the operator's reach: {', '.join(gone)}; a kubelet stops every process without a Pod"
-    return save(Action.CLEAN_UP, words, replace(record, abandoned=kept))
+    message = f"no longer out of the operator's reach: {', '.join(gone)}; a kubelet stops every process without a Pod"
+    return save(Action.CLEAN_UP, message, replace(record, abandoned=kept))
 
 
 def label_old_claims(state: ClusterState, old: MembershipRecord) -> Iterator[Patch]:
@@ -72,7 +72,7 @@ def _replaced_claims(state: ClusterState) -> list[Claim]:
     from starting empty, so a new one must.
     """
     record, observed = state.record, state.observed
-    current, replaced = hex_id(record.cluster_id or 0), {hex_id(each.cluster_id) for each in record.replaced}
+    current, replaced = hex_id(record.cluster_id or 0), {hex_id(each.cluster_id) for each in record.former_clusters}
     voters = (observed.claims[name] for name in record.voters if name in observed.claims)
     if not replaced or not any(claim.meta.labels.get(CLUSTER_ID) == current for claim in voters):
         return []

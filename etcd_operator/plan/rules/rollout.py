@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.plan.facts.placement import leadership_target
-from etcd_operator.plan.facts.restarts import next_restart, not_ready_reason, quorum_remains
+from etcd_operator.plan.facts.rollout import next_restart, not_ready_reason, quorum_remains
 from etcd_operator.plan.graceful_stop import LONG_TRAFFIC_STOP_DELAY, stop_traffic, transfer_leadership, wait_for_stop
 from etcd_operator.plan.model import Delete, Patch
 from etcd_operator.plan.state import act, wait
@@ -18,7 +18,7 @@ from etcd_operator.resources.trust import trust_of_secret
 
 if TYPE_CHECKING:
     from etcd_operator.observation import Pod
-    from etcd_operator.plan.facts.restarts import NextRestart
+    from etcd_operator.plan.facts.rollout import NextRestart
     from etcd_operator.plan.model import Plan
     from etcd_operator.plan.state import ClusterState, Membership
 

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd import auth
 from etcd_operator.observation import Observation, Unknown
-from etcd_operator.plan.facts.auth import deleted_users, is_settled, pending_changes, unnamed_users
+from etcd_operator.plan.facts.users import deleted_users, is_settled, pending_changes, unnamed_users
 from etcd_operator.plan.model import ChangeAuth
 from etcd_operator.plan.state import act, wait
-from etcd_operator.record.auth import AuthRecord
+from etcd_operator.record.users import AuthRecord
 
 if TYPE_CHECKING:
     from etcd_operator.plan.model import Plan

@@ -10,7 +10,7 @@ import pytest
 from tests.integration.api.objects import Clusters
 
 if TYPE_CHECKING:
-    from tests.integration.apiserver import ApiServer
+    from e2e.support.apiserver import ApiServer
 
 DEFINITION = Path(__file__).parents[3] / "crds" / "etcdcluster.yaml"
 

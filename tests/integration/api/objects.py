@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from uuid import uuid4
 
 if TYPE_CHECKING:
-    from tests.integration.apiserver import ApiServer, Json, RefusedError
+    from e2e.support.apiserver import ApiServer, Json, RefusedError
 
 API_VERSION = "etcd-operator.dev/v1alpha1"
 COLLECTION = f"/apis/{API_VERSION}/namespaces/default/etcdclusters"

@@ -7,13 +7,13 @@ from uuid import uuid4
 import pytest
 import yaml
 
+from e2e.support.apiserver import RefusedError
 from etcd_operator.api.cluster import ClusterSpec
 from etcd_operator.api.user import Access, AuthSettings, Method, UserSpec
 from etcd_operator.etcd.versions import ACCEPTS_AUTH
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.policies import network_policies
 from tests.integration.api.objects import API_VERSION, cluster, merged
-from tests.integration.apiserver import RefusedError
 
 ROOT = Path(__file__).parents[3]
 USERS = f"/apis/{API_VERSION}/namespaces/default/etcdusers"

@@ -8,12 +8,12 @@ from uuid import uuid4
 
 import pytest
 
+from e2e.support.apiserver import RefusedError
 from etcd_operator.api.backup import BackupSpec, StoreSpec
 from tests.integration.api.objects import API_VERSION, merged
-from tests.integration.apiserver import RefusedError
 
 if TYPE_CHECKING:
-    from tests.integration.apiserver import ApiServer, Json
+    from e2e.support.apiserver import ApiServer, Json
 
 CRDS = Path(__file__).parents[3] / "crds"
 S3 = {"bucket": "backups"}

@@ -7,8 +7,8 @@ from textwrap import dedent
 import pytest
 import yaml
 
+from e2e.support.apiserver import RefusedError
 from tests.integration.api.objects import cluster
-from tests.integration.apiserver import RefusedError
 from tests.releases.manifests import install_definitions
 
 ROOT = Path(__file__).parents[3]

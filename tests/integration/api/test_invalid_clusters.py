@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from e2e.support.apiserver import RefusedError
 from etcd_operator.etcd.versions import FLAG_NAMES, NEWEST, PREFIX, Version, flags_for, knows_flag
 from tests.integration.api.objects import cluster, explanation
-from tests.integration.apiserver import RefusedError
 
 if TYPE_CHECKING:
     from tests.integration.api.objects import Clusters

@@ -7,9 +7,9 @@ from uuid import uuid4
 import pytest
 import yaml
 
+from e2e.support.apiserver import RefusedError
 from etcd_operator.api.restore import RestoreSpec
 from tests.integration.api.objects import API_VERSION
-from tests.integration.apiserver import RefusedError
 
 ROOT = Path(__file__).parents[3]
 COLLECTION = f"/apis/{API_VERSION}/namespaces/default/etcdrestores"

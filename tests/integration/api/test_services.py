@@ -4,12 +4,12 @@ from uuid import uuid4
 
 import pytest
 
+from e2e.support.apiserver import RefusedError
 from etcd_operator.api.network import ServiceSettings
 from etcd_operator.kube.errors import Refused
 from etcd_operator.observe import parse
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.services import class_conflict, client_service, exposure, refusal_remedy
-from tests.integration.apiserver import RefusedError
 from tests.simulation.kubernetes import merged
 from tests.simulation.services import admitted
 

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from e2e.support.apiserver import RefusedError
 from etcd_operator.api.cluster import ClusterSpec
 from tests.integration.api.objects import COLLECTION, cluster, explanation
-from tests.integration.apiserver import RefusedError
 
 if TYPE_CHECKING:
     from tests.integration.api.objects import Clusters

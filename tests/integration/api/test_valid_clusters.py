@@ -23,8 +23,8 @@ from etcd_operator.api.cluster import (
 from tests.integration.api.objects import API_VERSION, COLLECTION, cluster
 
 if TYPE_CHECKING:
+    from e2e.support.apiserver import ApiServer
     from tests.integration.api.objects import Clusters
-    from tests.integration.apiserver import ApiServer
 
 SELECTOR = {"matchLabels": {"app": "web"}, "matchExpressions": [{"key": "tier", "operator": "In", "values": ["a"]}]}
 AFFINITY_TERM = {

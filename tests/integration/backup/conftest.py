@@ -13,17 +13,18 @@ import boto3.session
 import pytest
 
 from e2e.cluster.versions import MINOR_VERSIONS
+from e2e.support import etcd_process, seaweedfs, store_faults
+from e2e.support.versions import each_etcd
 from etcd_backup.store import s3 as stores
 from etcd_backup.store import transfer
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
-from tests.integration.backup import etcd_process, faults, seaweedfs, survivors
-from tests.versions import each_etcd
+from tests.integration.backup import survivors
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.integration.backup.etcd_process import Cluster
+    from e2e.support.etcd_process import Cluster
 
 KEYS = 100
 SMALLEST_PART = 5 * 1024 * 1024
@@ -66,9 +67,9 @@ def store(location: Location) -> Store:
 
 
 @pytest.fixture(scope="session")
-def proxy(server: seaweedfs.Server) -> Iterator[faults.Proxy]:
+def proxy(server: seaweedfs.Server) -> Iterator[store_faults.Proxy]:
     """A proxy to the store that can inject faults."""
-    with faults.between(server.port) as running:
+    with store_faults.between(server.port) as running:
         yield running
 
 

@@ -13,11 +13,11 @@ from contextlib import contextmanager, suppress
 import grpc
 
 from e2e.cluster import binaries
+from e2e.support.agent_command import PROGRAM, Ended
+from e2e.support.ports import free_ports
 from etcd_backup.formats.volume import opened
 from etcd_operator.agent_api import restored
 from etcd_operator.etcd import rpc_pb2
-from tests.integration.backup.command import PROGRAM, Ended
-from tests.integration.ports import free_ports
 
 DEADLINE = 60.0
 _ENVIRONMENT = {"PATH": os.defpath}

@@ -2,9 +2,9 @@
 
 import json
 
+from e2e.support.agent_command import programs, run
 from etcd_operator.agent_api.reports import Audit
 from tests.integration.backup.clock import await_next_second
-from tests.integration.backup.command import programs, run
 
 
 def test_earlier_clusters_and_changed_backups_are_reported(location, store, etcd, tmp_path):

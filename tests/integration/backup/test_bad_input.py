@@ -12,15 +12,15 @@ import boto3.session
 import botocore.auth
 import pytest
 
+from e2e.support.agent_command import run
+from e2e.support.store_faults import Fault
 from etcd_backup.errors import StoreError
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
-from tests.integration.backup.command import run
-from tests.integration.backup.faults import Fault
 
 if TYPE_CHECKING:
-    from tests.integration.backup.faults import Proxy
-    from tests.integration.backup.seaweedfs import Server
+    from e2e.support.seaweedfs import Server
+    from e2e.support.store_faults import Proxy
 
 FOREIGN = 10_000
 

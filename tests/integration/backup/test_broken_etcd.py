@@ -20,8 +20,8 @@ from etcd_operator.etcd import rpc_pb2
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from e2e.support.etcd_process import Cluster
     from etcd_backup.store.s3 import Store
-    from tests.integration.backup.etcd_process import Cluster
 
 REQUEST = Request(cluster="orders", name="b")
 HASH = 32

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 import pyrage
 
 from e2e.cluster import binaries, engine, images
-from tests.integration.backup.command import run
+from e2e.support.agent_command import run
 
 if TYPE_CHECKING:
+    from e2e.support.etcd_process import Cluster
     from etcd_backup.store.location import Location
-    from tests.integration.backup.etcd_process import Cluster
 
 GUIDE = Path(__file__).parents[3] / "docs" / "guides" / "backups.md"
 STORE, DATA = "s3://backups/eu/PATH", "snapshot-….db.zst.age"

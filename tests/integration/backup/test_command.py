@@ -18,6 +18,10 @@ import pytest
 from click.testing import CliRunner
 
 from e2e.cluster import binaries, versions
+from e2e.support import etcd_process
+from e2e.support.agent_command import PROGRAM, environment, programs, run
+from e2e.support.store_faults import Fault
+from e2e.support.versions import each_etcd
 from etcd_backup.catalog.listing import read_catalog
 from etcd_backup.cli import app
 from etcd_backup.commands.save import Request, save
@@ -25,17 +29,13 @@ from etcd_backup.errors import DamagedError, RefusedError, StoreError
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
 from etcd_operator.agent_api import restored
-from tests.integration.backup import etcd_process
-from tests.integration.backup.command import PROGRAM, environment, programs, run
-from tests.integration.backup.faults import Fault
-from tests.versions import each_etcd
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.integration.backup.etcd_process import Cluster
-    from tests.integration.backup.faults import Proxy
-    from tests.integration.backup.seaweedfs import Server
+    from e2e.support.etcd_process import Cluster
+    from e2e.support.seaweedfs import Server
+    from e2e.support.store_faults import Proxy
 
 
 @pytest.mark.parametrize("version", each_etcd(versions.ETCD))

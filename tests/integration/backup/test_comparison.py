@@ -6,12 +6,12 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from e2e.cluster.versions import MINOR_VERSIONS
+from e2e.support import etcd_process
+from e2e.support.agent_command import run
+from e2e.support.versions import each_etcd
 from e2e.support.waiting import eventually
 from etcd_backup.etcd.compare import compare
 from etcd_backup.etcd.members import find_members
-from tests.integration.backup import etcd_process
-from tests.integration.backup.command import run
-from tests.versions import each_etcd
 
 GOOD, BAD = b"balance=" + b"1" * 24, b"balance=" + b"9" * 24
 LAST = b"the last key"

@@ -7,12 +7,12 @@ from dataclasses import replace
 import pytest
 
 from e2e.cluster import binaries, versions
+from e2e.support import etcd_process
+from e2e.support.agent_command import PROGRAM, environment, run
+from e2e.support.versions import each_etcd
 from etcd_backup.codecs import zstd
-from tests.integration.backup import etcd_process
-from tests.integration.backup.command import PROGRAM, environment, run
 from tests.integration.backup.test_prune import DAYS, add
 from tests.unit.backup.test_snapshot_file import zipped
-from tests.versions import each_etcd
 
 
 @pytest.mark.parametrize("version", each_etcd(versions.ETCD))

@@ -7,12 +7,12 @@ from datetime import timedelta
 
 import pytest
 
+from e2e.support.agent_command import programs, run
+from e2e.support.store_faults import between
+from e2e.support.store_profiles import PROFILES, Profile, stores_of_the_guide
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
 from tests.integration.backup.clock import await_next_second
-from tests.integration.backup.command import programs, run
-from tests.integration.backup.faults import between
-from tests.integration.backup.profiles import PROFILES, Profile, stores_of_the_guide
 from tests.integration.backup.test_prune import DAYS, add, names
 from tests.unit.backup.backups import manifest
 

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from e2e.support.agent_command import run
+from e2e.support.store_faults import Fault, Proxy
 from etcd_backup.catalog.listing import find, read_catalog
 from etcd_backup.catalog.retention import Policy
 from etcd_backup.commands import prune as pruning
@@ -18,8 +20,6 @@ from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, StoreE
 from etcd_backup.etcd.members import find_members
 from etcd_backup.formats.manifest import RestoreTest, encode
 from etcd_backup.store.s3 import Store
-from tests.integration.backup.command import run
-from tests.integration.backup.faults import Fault, Proxy
 from tests.unit.backup.backups import manifest
 
 if TYPE_CHECKING:

@@ -6,10 +6,10 @@ import pytest
 
 from e2e.cluster import binaries
 from e2e.cluster.versions import MINOR_VERSIONS
+from e2e.support import etcd_process
+from e2e.support.versions import each_etcd
 from etcd_operator.agent_api.restored import restore_arguments
 from etcd_operator.startcheck.database import database_bytes
-from tests.integration.backup import etcd_process
-from tests.versions import each_etcd
 
 QUOTA = 32 * 2**20
 

@@ -10,19 +10,19 @@ from unittest.mock import Mock
 import pytest
 from botocore.exceptions import ClientError
 
+from e2e.support import seaweedfs
 from etcd_backup.commands.verify import record
 from etcd_backup.errors import StoreError
 from etcd_backup.formats.manifest import RestoreTest
 from etcd_backup.store.body import Body
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
-from tests.integration.backup import seaweedfs
 from tests.unit.backup.backups import manifest
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from tests.integration.backup.seaweedfs import Server
+    from e2e.support.seaweedfs import Server
 
 MIB = 1024 * 1024
 KEYS = [f"orders/{number}" for number in range(5)]

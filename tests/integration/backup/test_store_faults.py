@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from e2e.support.store_faults import Fault
 from etcd_backup.catalog.listing import find, read_catalog
 from etcd_backup.commands import save as saving
 from etcd_backup.commands.fetch import fetch
@@ -18,14 +19,13 @@ from etcd_backup.commands.save import Request, save
 from etcd_backup.errors import DamagedError, StoreError
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
-from tests.integration.backup.faults import Fault
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.integration.backup.etcd_process import Cluster
-    from tests.integration.backup.faults import Proxy
-    from tests.integration.backup.seaweedfs import Server
+    from e2e.support.etcd_process import Cluster
+    from e2e.support.seaweedfs import Server
+    from e2e.support.store_faults import Proxy
 
 REQUEST = Request(cluster="orders", name="b")
 

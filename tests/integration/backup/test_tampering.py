@@ -10,20 +10,20 @@ from typing import TYPE_CHECKING
 import pytest
 
 from e2e.cluster import binaries
+from e2e.support import etcd_process
 from etcd_backup.catalog.listing import State, find
 from etcd_backup.commands.fetch import fetch
 from etcd_backup.commands.save import Request, save
 from etcd_backup.commands.verify import record, verify
 from etcd_backup.errors import DamagedError
 from etcd_backup.etcd.restored_etcd import Programs
-from tests.integration.backup import etcd_process
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+    from e2e.support.etcd_process import Cluster
     from etcd_backup.store.s3 import Store
-    from tests.integration.backup.etcd_process import Cluster
 
 
 def ignore(_done: int, _total: int) -> None:

@@ -8,11 +8,11 @@ import pyrage
 import pytest
 
 from e2e.cluster import binaries
+from e2e.support import etcd_process
+from e2e.support.agent_command import programs, run
 from etcd_backup.catalog.listing import find
 from etcd_backup.codecs import zstd
 from etcd_backup.formats.manifest import encode
-from tests.integration.backup import etcd_process
-from tests.integration.backup.command import programs, run
 
 
 @pytest.fixture(scope="module")

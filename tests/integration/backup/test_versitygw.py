@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING
 import pyrage
 import pytest
 
+from e2e.support.agent_command import programs, run
+from e2e.support.store_faults import Fault, between
 from etcd_backup.catalog.listing import State, read_catalog
 from etcd_backup.commands.save import Request, save
 from etcd_backup.store.s3 import Store
 from tests.integration.backup import versitygw
-from tests.integration.backup.command import programs, run
-from tests.integration.backup.faults import Fault, between
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from e2e.support.etcd_process import Cluster
     from etcd_backup.store.location import Location
-    from tests.integration.backup.etcd_process import Cluster
 
 pytestmark = pytest.mark.soak
 

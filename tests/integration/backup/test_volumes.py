@@ -11,6 +11,7 @@ from pathlib import Path
 import grpc
 import pytest
 
+from e2e.support.ports import free_ports
 from etcd_backup import wal_pb2
 from etcd_backup.formats.volume import opened
 from etcd_backup.wal_records import Cursor, Kind, encode_record, read_records
@@ -19,7 +20,6 @@ from etcd_operator.startcheck.check import ExitCode, check, create_links
 from etcd_operator.startcheck.mark import mark
 from etcd_operator.startcheck.publish import publish
 from tests.integration.backup.survivors import DEADLINE, Member, agent, fingerprint, log_of, until
-from tests.integration.ports import free_ports
 
 ETCD = Path("/usr/local/bin/etcd")
 

@@ -13,14 +13,15 @@ from typing import TYPE_CHECKING
 import boto3.session
 import pytest
 
+from e2e.support import seaweedfs
+from e2e.support.agent_command import run
 from etcd_backup.store.location import Location
-from tests.integration.backup import seaweedfs, web_identity
-from tests.integration.backup.command import run
+from tests.integration.backup import web_identity
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.integration.backup.etcd_process import Cluster
+    from e2e.support.etcd_process import Cluster
     from tests.integration.backup.web_identity import Issuer
 
 GUIDE = Path(__file__).parents[3] / "docs" / "guides" / "backups.md"

@@ -9,11 +9,11 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from e2e.cluster import binaries
+from e2e.support import seaweedfs
+from e2e.support.ports import free_ports
 from etcd_backup.errors import StoreError
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
-from tests.integration.backup import seaweedfs
-from tests.integration.ports import free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.integration.apiserver import ApiServer
+from e2e.support.apiserver import ApiServer
 from tests.integration.deploy.helm import Programs
 
 if TYPE_CHECKING:

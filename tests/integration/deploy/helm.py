@@ -15,7 +15,7 @@ from e2e.cluster import binaries
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from tests.integration.apiserver import ApiServer, Json
+    from e2e.support.apiserver import ApiServer, Json
 
 TIMEOUT = 120.0
 

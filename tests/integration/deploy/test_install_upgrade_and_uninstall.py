@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from deploy.render import CHART, INSTALL, NAMESPACE
-from tests.integration.apiserver import ApiServer
+from e2e.support.apiserver import ApiServer
 from tests.integration.deploy.helm import FailedError, Programs
 
 if TYPE_CHECKING:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 import pytest
-import typer.main
 import yaml
 
 from deploy.render import CHART, INSTALL, NAMESPACE, rendered
@@ -60,13 +59,13 @@ def test_an_unknown_or_invalid_value_is_rejected(chart: Programs, value: str) ->
 )
 def test_the_operator_accepts_the_rendered_arguments(chart: Programs, values: list[str]) -> None:
     command, *arguments = container(chart.template(*values))["args"]
-    run = typer.main.get_command(app).commands[command]  # type: ignore[attr-defined]
+    run = app.commands[command]
     assert run.make_context(command, arguments).params["http_port"] == 8080
 
 
 def test_the_operator_gets_the_cluster_domain(chart: Programs) -> None:
     command, *arguments = container(chart.template("--set", "clusterDomain=corp.example"))["args"]
-    run = typer.main.get_command(app).commands[command]
+    run = app.commands[command]
     assert run.make_context(command, arguments).params["cluster_domain"] == "corp.example"
 
 

@@ -10,11 +10,11 @@ import yaml
 
 from deploy.render import NAMESPACE
 from e2e.cluster.waiting import until
-from tests.integration.apiserver import RefusedError
+from e2e.support.apiserver import RefusedError
 from tests.integration.deploy.helm import one
 
 if TYPE_CHECKING:
-    from tests.integration.apiserver import ApiServer
+    from e2e.support.apiserver import ApiServer
     from tests.integration.deploy.helm import Programs
 
 GROUPS = {

@@ -4,10 +4,10 @@ from collections.abc import AsyncIterator, Iterator
 
 import pytest
 
+from e2e.support.versions import each_etcd
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
 from tests.integration.etcd_servers import STABLE_LEADER, VERSIONS, CAs, Lab, Server, ensure_images
-from tests.versions import each_etcd
 
 
 @pytest.fixture(scope="session", autouse=True)

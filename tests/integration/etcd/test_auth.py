@@ -7,6 +7,7 @@ import grpc
 import pytest
 
 from e2e.cluster.versions import PREVIOUS_ETCD
+from e2e.support.versions import each_etcd
 from etcd_operator import pki
 from etcd_operator.etcd import auth, rpc_pb2
 from etcd_operator.etcd.errors import Refusal, RefusedError
@@ -15,7 +16,6 @@ from etcd_operator.resources.password import LONGEST
 from tests.integration.etcd_servers import VERSIONS, ensure_images, failed, healthy, refused, until
 from tests.simulation import reconfiguration
 from tests.simulation.auth_store import Store
-from tests.versions import each_etcd
 
 WITHIN = 10.0
 ROLE, ODD = "etcd-operator.dev/cart", '/é "$(x)\n/'

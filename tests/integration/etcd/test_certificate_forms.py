@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 import pytest
 
 from e2e.cluster import binaries
+from e2e.support.ports import free_ports
 from etcd_operator import pki
 from etcd_operator.etcd.client import Endpoint, Tls
 from etcd_operator.etcd.errors import EtcdError
@@ -24,7 +25,6 @@ from tests.integration.etcd.certificate_forms import (
     server,
 )
 from tests.integration.etcd_servers import until
-from tests.integration.ports import free_ports
 
 SOCKET = f"unixs://{HOST}:2379"
 """etcdctl verifies the name of a socket file, so the host needs no DNS."""

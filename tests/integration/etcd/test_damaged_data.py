@@ -15,7 +15,7 @@ import pytest
 
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
-from etcd_operator.observe.corruption import corruption_reason
+from etcd_operator.observe.damage_messages import corruption_reason
 from tests.integration.etcd_servers import STABLE_LEADER, Lab, Server, healthy, leader_of, until
 
 WITHIN = 30.0

@@ -12,11 +12,11 @@ from dataclasses import dataclass, field
 
 import pytest
 
+from e2e.support.ports import free_ports
 from etcd_operator.etcd.errors import Refusal
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
 from tests.integration.etcd_servers import STABLE_LEADER, Lab, Server, healthy, refused, until
-from tests.integration.ports import free_ports
 
 WITHIN = 30.0
 

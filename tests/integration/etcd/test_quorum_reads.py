@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from e2e.support.ports import free_ports
 from etcd_operator.etcd.client import Endpoint
 from etcd_operator.etcd.errors import UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
@@ -18,7 +19,6 @@ from tests.integration.etcd_servers import (
     remove_member,
     until,
 )
-from tests.integration.ports import free_ports
 
 WITHIN = 30.0
 

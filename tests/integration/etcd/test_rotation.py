@@ -6,12 +6,12 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from e2e.support.certificates import foreign
 from etcd_operator import pki
 from etcd_operator.etcd.client import Tls
 from etcd_operator.etcd.errors import UnreachableError
 from etcd_operator.etcd.handshake import HandshakeError, shake_hands
 from tests.integration.etcd_servers import failed, healthy, until
-from tests.unit.pki.certificates import foreign
 
 WITHIN = 30.0
 PUT = ("kv/put", {"key": "aw==", "value": "dg=="})

@@ -16,7 +16,7 @@ from etcd_operator.kube.client import KubeClient
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from tests.integration.apiserver import ApiServer
+    from e2e.support.apiserver import ApiServer
 
 
 @dataclass

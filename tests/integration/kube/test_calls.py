@@ -14,8 +14,8 @@ from etcd_operator.resources.kinds import Kind
 from tests.integration.kube.objects import a_cluster, a_pod, a_secret, as_seen
 
 if TYPE_CHECKING:
+    from e2e.support.apiserver import ApiServer
     from etcd_operator.kube.client import KubeClient
-    from tests.integration.apiserver import ApiServer
     from tests.integration.kube.conftest import Connection
 
 DEFINITION = Path(__file__).parents[3] / "crds" / "etcdcluster.yaml"

@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.status import document
+from etcd_operator.resources.merge_patch import merge_patch
 from tests.builders import MEMBERS, Stage, a_pod, an_observation, having, not_responding, with_status, without
 from tests.integration.kube.objects import a_cluster, as_seen
 from tests.unit.status.write import status_of
 
 if TYPE_CHECKING:
+    from e2e.support.apiserver import ApiServer
     from etcd_operator.kube.client import KubeClient
     from etcd_operator.kube.port import Json
     from etcd_operator.observation import Observation
-    from tests.integration.apiserver import ApiServer
 
 DEFINITION = Path(__file__).parents[3] / "crds" / "etcdcluster.yaml"
 STABLE = an_observation(Stage.STABLE)
@@ -42,7 +42,7 @@ def definition(apiserver: ApiServer) -> None:
 
 async def written(kube: KubeClient, body: Json, status: Json) -> Json:
     """Write `status` as a reconcile does. Return the cluster as stored."""
-    changes = document.patch(body.get("status", {}), status)
+    changes = merge_patch(body.get("status", {}), status)
     return await kube.patch(
         Kind.CLUSTER,
         body["metadata"]["namespace"],
@@ -59,7 +59,7 @@ async def test_the_status_is_stored_as_written(kube: KubeClient, namespace: str,
     wanted = status_of(observed)
     stored = (await written(kube, body, wanted))["status"]
     assert stored == wanted
-    assert document.patch(stored, status_of(with_status(observed, stored))) == {}
+    assert merge_patch(stored, status_of(with_status(observed, stored))) == {}
 
 
 async def test_a_new_status_leaves_no_fields_of_the_old_one(kube: KubeClient, namespace: str) -> None:

@@ -18,7 +18,7 @@ from tests.integration.kube.objects import a_secret
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
-    from tests.integration.apiserver import ApiServer
+    from e2e.support.apiserver import ApiServer
 
 
 def client_of(host: str, *, token: str = "", ca: str | None = None) -> ApiClient:

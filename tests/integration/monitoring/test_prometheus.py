@@ -8,11 +8,10 @@ import yaml
 
 from deploy.render import OBSERVABILITY
 from e2e.cluster.versions import MINOR_VERSIONS
-from e2e.support import dashboards
+from e2e.support import dashboards, etcd_process
 from e2e.support.prometheus_process import relabelings, running, serving
+from e2e.support.versions import each_etcd
 from e2e.support.waiting import eventually
-from tests.integration.backup import etcd_process
-from tests.versions import each_etcd
 
 FAST = {"scrape_interval": "1s", "evaluation_interval": "1s"}
 AWS = {"AWS_ACCESS_KEY_ID": "discovery", "AWS_SECRET_ACCESS_KEY": "not-a-secret", "AWS_EC2_METADATA_DISABLED": "true"}

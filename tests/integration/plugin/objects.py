@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
+from e2e.support.apiserver import ApiServer
 from etcd_operator.resources.ownership import CLUSTER_UID
-from tests.integration.apiserver import ApiServer
 from tests.unit.plugin.recorded import a_backup, objects
 
 _GROUPS = {"leases": "apis/coordination.k8s.io/v1", "roles": "apis/rbac.authorization.k8s.io/v1"}

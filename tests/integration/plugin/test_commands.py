@@ -10,8 +10,8 @@ import pytest
 import yaml
 
 from e2e.support.plugin import Plugin
+from e2e.support.ports import free_ports
 from e2e.support.waiting import eventually
-from tests.integration.ports import free_ports
 from tests.unit.plugin.recorded import CLUSTER_ID, FIRST, objects
 
 OLD = "the status may be old"

@@ -9,11 +9,11 @@ import pytest
 
 from e2e.cluster import binaries
 from e2e.cluster.versions import MINOR_VERSIONS
+from e2e.support.ports import free_ports
+from e2e.support.versions import each_etcd
 from e2e.support.waiting import eventually
 from kubectl_etcd import etcdctl, probe, space
 from kubectl_etcd.errors import ApiError, PluginError
-from tests.integration.ports import free_ports
-from tests.versions import each_etcd
 
 QUOTA = 2**21
 

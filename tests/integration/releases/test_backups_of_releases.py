@@ -5,12 +5,12 @@ import subprocess
 import pytest
 
 from e2e.cluster import binaries
+from e2e.support import etcd_process
+from e2e.support.releases import ROOT, having
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
-from tests.integration.backup import etcd_process
 from tests.releases.backups import DATA, Agent, fields, store_server
 from tests.releases.interface import leaves
-from tests.releases.release import ROOT, having
 
 
 @pytest.fixture(scope="module")

@@ -2,9 +2,9 @@
 
 import pytest
 
+from e2e.support.releases import ROOT, having
 from tests.releases import manifests, plugin
 from tests.releases.interface import leaves
-from tests.releases.release import ROOT, having
 
 EMPTY = {"NoneType", "list", "dict"}
 """The types of fields without content. Such a field may get any content later."""

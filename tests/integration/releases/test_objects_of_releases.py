@@ -2,10 +2,10 @@
 
 import pytest
 
+from e2e.support.apiserver import RefusedError
+from e2e.support.releases import RELEASES, ROOT
 from tests.integration.api.objects import Clusters, cluster
-from tests.integration.apiserver import RefusedError
 from tests.releases.interface import leaves
-from tests.releases.release import RELEASES, ROOT
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=str)
 

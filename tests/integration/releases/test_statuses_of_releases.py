@@ -2,9 +2,9 @@
 
 import pytest
 
+from e2e.support.releases import RELEASES, ROOT, Release
 from etcd_operator.format1.status import in_both_formats
 from tests.integration.api.objects import Clusters, cluster
-from tests.releases.release import RELEASES, ROOT, Release
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=str)
 

@@ -7,7 +7,7 @@ import pytest
 from etcd_operator.agent_api.reports import Failure, FoundBackup, RestoreTest, read
 from etcd_operator.agent_api.untrusted import Limits, load_json, printable
 from etcd_operator.observe.containers import report_of
-from etcd_operator.observe.corruption import corruption_reason
+from etcd_operator.observe.damage_messages import corruption_reason
 from etcd_operator.observe.termination_message import exit_reason
 from etcd_operator.startcheck.check import verdict_of
 

@@ -5,6 +5,7 @@ from datetime import datetime
 
 import pytest
 
+from e2e.support.certificates import DAY, foreign
 from etcd_operator import pki
 from etcd_operator.controllers.cluster_metrics import ClusterMetrics
 from etcd_operator.record.maintenance import Round, RoundCause
@@ -25,7 +26,6 @@ from tests.builders import (
     with_spec,
 )
 from tests.unit.controllers.measure import measured
-from tests.unit.pki.certificates import DAY, foreign
 from tests.unit.plan.maintained import AGREED, CALM, recorded
 from tests.unit.plan.rotating import in_stage, offering, written
 

@@ -105,7 +105,7 @@ def test_only_blockers_of_the_restore_are_reported_while_it_prepares():
 def test_a_complete_restore_from_volumes_says_what_is_lost(majority, source, last, lost):
     volume = SourceVolume(A, 2, 90, 1, majority)
     restore = replace(CHOSEN, phase=RestorePhase.COMPLETE, volume=volume, source_cluster_id=source)
-    observed = with_record(SERVING, restore=restore, replaced=(Replaced(7, "uid-of-undo", "3.6.18", last),))
+    observed = with_record(SERVING, restore=restore, former_clusters=(Replaced(7, "uid-of-undo", "3.6.18", last),))
     status = report(asked(observed, {"volumes": {"clusterID": source}}, clusterID="7"))
     assert (condition(status, "Complete")[0], status["clusterID"], status["lost"]) == ("True", ID, lost)
 
@@ -122,7 +122,7 @@ COMMITTED = asked(
     with_record(
         SERVING,
         restore=replace(CHOSEN, phase=RestorePhase.COMPLETE),
-        replaced=(Replaced(7, "uid-of-undo", "3.6.18", 0),),
+        former_clusters=(Replaced(7, "uid-of-undo", "3.6.18", 0),),
     ),
     clusterID="7",
 )

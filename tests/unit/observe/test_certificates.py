@@ -6,6 +6,7 @@ from datetime import timedelta
 
 import pytest
 
+from e2e.support.certificates import foreign
 from etcd_operator import pki
 from etcd_operator.api.certificates import RETIRE_CA
 from etcd_operator.api.times import timestamp
@@ -14,7 +15,6 @@ from etcd_operator.kube.errors import Refused
 from etcd_operator.observe.certificates import with_certificates
 from etcd_operator.resources.kinds import Kind
 from tests.builders import MEMBERS, NOW, Stage, a_spec, an_observation, having
-from tests.unit.pki.certificates import foreign
 from tests.unit.plan.rotating import CLIENT_CA, PEER_CA, asked, in_stage, offering, stage
 
 A = MEMBERS[0]

@@ -12,8 +12,8 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from hypothesis import given
 from hypothesis import strategies as st
 
+from e2e.support.certificates import DAY, NOW, ca, foreign, leaf
 from etcd_operator import pki
-from tests.unit.pki.certificates import DAY, NOW, ca, foreign, leaf
 
 NAME = "orders.shop.svc"
 ROOT = foreign("root", use_rsa=True)

@@ -9,9 +9,9 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from hypothesis import given
 from hypothesis import strategies as st
 
+from e2e.support.certificates import DAY, NAMES, NOW, ca, leaf
 from etcd_operator import pki
 from etcd_operator.pki import Profile, Reissue
-from tests.unit.pki.certificates import DAY, NAMES, NOW, ca, leaf
 
 CA = ca()
 OTHER_CA = ca()

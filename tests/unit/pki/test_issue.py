@@ -11,8 +11,8 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from e2e.support.certificates import DAY, NAMES, NOW, ca, leaf
 from etcd_operator import pki
-from tests.unit.pki.certificates import DAY, NAMES, NOW, ca, leaf
 
 TODAY = datetime.now(UTC)
 

@@ -14,7 +14,7 @@ from etcd_operator.api.store_check import StoreCheck
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.upgrade_backup import needs_backup
 from etcd_operator.plan.rules.backups import KEPT_FAILURES, RETRY_SCHEDULED, back_up
-from etcd_operator.plan.rules.upgrades import set_version
+from etcd_operator.plan.rules.versions import set_version
 from etcd_operator.record import Replaced
 from etcd_operator.resources.backup import BEFORE_VERSION, SLOT
 from tests.builders import NOW, Stage, a_backup, an_observation, deleting, not_responding, with_record, with_spec
@@ -292,7 +292,7 @@ def test_a_failed_backup_after_a_dismissal_or_a_restore_is_retried_without_a_sch
         seen = observed(last, *attempts, schedule=None, dismissedClusters=["a1"])
         if restored:
             seen = with_spec(seen, backup=backup_settings(schedule=None))
-            seen = with_record(seen, replaced=(Replaced(1, "uid", "3.6.18", 1),))
+            seen = with_record(seen, former_clusters=(Replaced(1, "uid", "3.6.18", 1),))
         return [step.split()[-1] for step in steps(seen)]
 
     (name,) = due()

@@ -10,7 +10,7 @@ from etcd_operator.api.user import Method
 from etcd_operator.etcd import auth
 from etcd_operator.kube.errors import Refused
 from etcd_operator.observation import Unknown
-from etcd_operator.observe.access import _password
+from etcd_operator.observe.users import _password
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import PASSWORD_FOR, ROTATE
 from etcd_operator.resources.password import read_password
@@ -18,9 +18,9 @@ from etcd_operator.resources.users import Credentials, Login, new_login
 from tests.builders import having, with_data
 from tests.unit.fakes import FakeKube
 from tests.unit.plan.decide import decide
-from tests.unit.plan.test_logins import wanted
+from tests.unit.plan.test_user_secrets import wanted
 from tests.unit.plan.users import CART, FIRST, ROLE, SECRET, a_store, changes, with_users
-from tests.unit.status.test_access import status_of as status_of_user
+from tests.unit.status.test_users import status_of as status_of_user
 from tests.unit.status.write import status_of
 
 OLD = new_login("cart", Method.PASSWORD, bytes([1]) * 16, "old horse")

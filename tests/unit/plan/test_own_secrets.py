@@ -6,6 +6,7 @@ from functools import cache
 import pytest
 from cryptography import x509
 
+from e2e.support.certificates import DAY, foreign
 from etcd_operator import pki
 from etcd_operator.api.certificates import RETIRE_CA, RotationStage
 from etcd_operator.api.network import ServiceSettings
@@ -13,7 +14,6 @@ from etcd_operator.resources.ca_change import Copy, Start
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.status.certificates import certificate_warnings, certificates
 from tests.builders import IDENTITY, MEMBERS, NOW, Stage, a_spec, an_observation, having, without
-from tests.unit.pki.certificates import DAY, foreign
 from tests.unit.plan.decide import block_reasons, cluster_state, created_body, decide, steps_of
 from tests.unit.plan.rotating import (
     CLIENT_CA,

@@ -198,7 +198,7 @@ def test_a_complete_restore_records_the_replaced_cluster():
     old = MembershipRecord(voters=(C,), target_version="3.6.15", cluster_id=7, abandoned=((C, "node-3"),))
     record = decide(in_phase(observed, "Starting", old, clusterID="7")).record
     assert (record.accepts_clients, record.in_place, record.abandoned) == (True, None, old.abandoned)
-    assert record.replaced == (Replaced(7, "uid-of-undo", "3.6.15", 0),)
+    assert record.former_clusters == (Replaced(7, "uid-of-undo", "3.6.15", 0),)
     assert read_record(record_status(record)) == record
 
 

@@ -42,7 +42,7 @@ from tests.unit.plan.in_place import (
 )
 from tests.unit.status.write import condition, status_of
 
-RESTORED = with_record(SERVING, replaced=(Replaced(7, "uid-of-undo", "3.6.18", 9),))
+RESTORED = with_record(SERVING, former_clusters=(Replaced(7, "uid-of-undo", "3.6.18", 9),))
 
 
 def old_claim(uid=IDENTITY.uid, cluster_id="7", **annotations):

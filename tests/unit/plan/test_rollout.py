@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Cause, Problem, Unknown
-from etcd_operator.plan.facts.restarts import INJECTED_READY_WITHIN, MAX_TIME_WITHOUT_TRAFFIC, can_restart_now
+from etcd_operator.plan.facts.rollout import INJECTED_READY_WITHIN, MAX_TIME_WITHOUT_TRAFFIC, can_restart_now
 from etcd_operator.plan.graceful_stop import LONG_TRAFFIC_STOP_DELAY
 from etcd_operator.plan.model import Blocker, Delete, MoveLeader, Patch
 from etcd_operator.plan.planner import enable_traffic

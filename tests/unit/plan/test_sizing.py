@@ -87,7 +87,7 @@ def test_the_first_limit_stays():
     [
         STABLE,
         with_record(STARTING, in_place=InPlace("r", "u", InPlacePhase.STARTING, STABLE.cluster.record)),
-        with_record(STARTING, replaced=(Replaced(1, "u", "3.6.18", 1),)),
+        with_record(STARTING, former_clusters=(Replaced(1, "u", "3.6.18", 1),)),
     ],
 )
 def test_a_limit_that_appears_after_the_first_client_changes_no_quota(served):

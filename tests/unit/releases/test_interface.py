@@ -2,8 +2,8 @@
 
 import pytest
 
+from e2e.support.releases import FORMAT_1, RELEASES, ROOT
 from tests.releases import interface
-from tests.releases.release import FORMAT_1, RELEASES, ROOT
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=str)
 

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from e2e.support.releases import FORMAT_1, RELEASES
 from etcd_operator.api.cluster import WhenDeleted, WhenScaled
 from etcd_operator.format1.read import DISMISSED, MADE_FROM
 from etcd_operator.observe import kubernetes, parse
@@ -20,7 +21,6 @@ from etcd_operator.resources.settings import APPLIED_SETTINGS, applied_settings,
 from etcd_operator.resources.tuning import tuning
 from etcd_operator.startcheck import check
 from tests.builders import MEMBERS, NOW, Stage, a_spec, an_observation, cluster_json
-from tests.releases.release import FORMAT_1, RELEASES
 from tests.unit.fakes import FakeKube
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=str)

@@ -14,7 +14,7 @@ from structlog.testing import capture_logs
 from etcd_operator.kube.errors import Conflict, KubeError, NotFound, ServerFailed, Unreachable
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.metrics import Metrics
-from etcd_operator.runtime.turns import AT_A_TIME
+from etcd_operator.runtime.slots import AT_A_TIME
 from etcd_operator.runtime.workers import LAST_RETRY, RESYNC, Workers
 from tests.builders import cluster_json
 from tests.unit.fakes import FakeKube

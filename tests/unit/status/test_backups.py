@@ -98,7 +98,10 @@ def test_backups_of_the_old_cluster_count_only_until_a_restore_starts_the_new_on
     ("observation", "words"),
     [
         (observed(), "there is no backup in prod yet"),
-        (with_record(observed(GOOD), replaced=(Replaced(7, "uid", "3.6.18", 0),)), "are from before the restore"),
+        (
+            with_record(observed(GOOD), former_clusters=(Replaced(7, "uid", "3.6.18", 0),)),
+            "are from before the restore",
+        ),
         (observed(replace(GOOD, location="s3://earlier")), "only in the bucket or folder that was used before"),
         (observed(replace(GOOD, saved_at=NOW + timedelta(days=1))), "a time in the future"),
     ],

@@ -15,7 +15,7 @@ from etcd_operator.observation import Cause, Problem, Unknown
 from etcd_operator.plan.model import Plan
 from etcd_operator.record import read_record
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.status import document
+from etcd_operator.resources.merge_patch import merge_patch
 from tests.builders import (
     CLUSTER_ID,
     IDENTITY,
@@ -60,7 +60,7 @@ def test_an_unchanged_status_is_not_written_again(stage: Stage, *, answered: boo
     if stage is not Stage.STABLE or not answered:  # a long wait is reported once
         saved = status_of(replace(with_status(observed, saved), at=NOW + timedelta(hours=1)))
     later = replace(with_status(observed, saved), at=NOW + timedelta(hours=3))
-    assert document.patch(saved, status_of(later)) == {}
+    assert merge_patch(saved, status_of(later)) == {}
 
 
 def test_values_that_change_all_the_time_are_not_in_the_status() -> None:
@@ -72,7 +72,7 @@ def test_values_that_change_all_the_time_are_not_in_the_status() -> None:
         if name == member.name
     }
     grown = replace(with_status(STABLE, saved), etcd=replace(STABLE.etcd, views=views))
-    assert document.patch(saved, status_of(grown)) == {}
+    assert merge_patch(saved, status_of(grown)) == {}
 
 
 def test_each_member_has_its_id_role_phase_version_and_node() -> None:
@@ -272,17 +272,17 @@ objects = st.dictionaries(st.sampled_from("abcd"), json, max_size=4)
 
 @given(old=objects, new=objects)
 def test_the_merge_patch_turns_any_status_into_the_new_one(old: Json, new: Json) -> None:
-    assert apply_merge_patch(old, document.patch(old, new)) == new
+    assert apply_merge_patch(old, merge_patch(old, new)) == new
 
 
 @given(status=objects)
 def test_the_merge_patch_for_an_unchanged_status_is_empty(status: Json) -> None:
-    assert document.patch(status, status) == {}
+    assert merge_patch(status, status) == {}
 
 
 def test_unknown_keys_from_another_operator_version_are_removed_at_every_depth() -> None:
     old = {"plan": {"action": "Stable", "budget": 3}, "recovery": {"step": 1}}
-    assert document.patch(old, {"plan": {"action": "Stable"}}) == {"plan": {"budget": None}, "recovery": None}
+    assert merge_patch(old, {"plan": {"action": "Stable"}}) == {"plan": {"budget": None}, "recovery": None}
 
 
 FULL = {

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_operator.observation import Unknown
-from etcd_operator.status import document
+from etcd_operator.resources.merge_patch import merge_patch
 from etcd_operator.status.last_known import HighestRevisions, KnownRevision, LastKnownState, of_all, of_member
 from tests.builders import (
     CLUSTER_ID,
@@ -142,7 +142,7 @@ def test_the_last_known_revisions_are_written_once() -> None:
     memory = state_after(BEFORE)
     saved = status_of(at(LOST, 9), memory=memory)
     later = status_of(with_status(at(LOST, 3600), saved), memory=memory)
-    assert document.patch(saved, later) == {}
+    assert merge_patch(saved, later) == {}
 
 
 def test_a_new_process_that_sees_only_the_survivor_keeps_the_revisions_in_the_status() -> None:

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from e2e.cluster import binaries
-from tests.integration.backup import seaweedfs
+from e2e.support import seaweedfs
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -8,7 +8,7 @@ import pytest
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.observation.findings import Comparison
 from etcd_operator.plan.disruptions import disruptions
-from etcd_operator.plan.facts.hashes import outvoted, trusted_majority
+from etcd_operator.plan.facts.corruption import outvoted, trusted_majority
 from etcd_operator.plan.model import CompareHashes, Remove
 from etcd_operator.record import PendingCleanup, Removal, RemovalCause
 from etcd_operator.record.maintenance import HashCheck

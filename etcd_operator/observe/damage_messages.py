@@ -139,7 +139,7 @@ def corruption_reason(container_message: str) -> str | None:
     line, and such a line proves nothing.
     """
     said = tuple(_termination_message(container_message))
-    read = (sign.read(*words) for words in said for sign in PATTERNS)
+    read = (sign.read(*message) for message in said for sign in PATTERNS)
     return next((printable(sentence) for sentence in read if sentence is not None), None)
 
 

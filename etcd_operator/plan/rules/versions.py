@@ -77,20 +77,20 @@ def _corrected(state: ClusterState, membership: Membership | None) -> Plan | Non
     record = state.record
     if record.bootstrapped and record.target_version is None:
         found = _running(state, membership)
-        words = f"members run etcd {found}"
-        return None if found is None else save(Action.SET_VERSION, words, replace(record, target_version=found))
+        message = f"members run etcd {found}"
+        return None if found is None else save(Action.SET_VERSION, message, replace(record, target_version=found))
     if membership is not None and (why := _given_up(state, membership)):
         lowest = str(min(running_version(status.version) for status in membership.statuses.values()))
         return save(Action.SET_VERSION, why, replace(record, target_version=lowest, previous_version=None))
     if membership is not None and _is_over(state, membership):
-        words = (
+        message = (
             f"every member runs etcd {record.target_version}: going back to {record.previous_version} now requires a "
             "downgrade"
         )
-        return save(Action.SET_VERSION, words, replace(record, previous_version=None))
+        return save(Action.SET_VERSION, message, replace(record, previous_version=None))
     if record.force_snapshots and _needs_no_snapshots(state):
-        words = f"members run etcd {record.target_version}: the requested version needs no snapshots"
-        return save(Action.SET_VERSION, words, replace(record, force_snapshots=False))
+        message = f"members run etcd {record.target_version}: the requested version needs no snapshots"
+        return save(Action.SET_VERSION, message, replace(record, force_snapshots=False))
     return None
 
 
@@ -246,7 +246,7 @@ def _preparing(record: MembershipRecord, asked: str) -> str:
 def _message(former: str | None, asked: str) -> str:
     if former is None:
         return f"members run etcd {asked}"
-    words = f"changing etcd from {former} to {asked}"
+    message = f"changing etcd from {former} to {asked}"
     if parse_version(former).minor < parse_version(asked).minor:
-        words += f"; you can go back to {former} until all members have changed"
-    return words
+        message += f"; you can go back to {former} until all members have changed"
+    return message

@@ -15,7 +15,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from tests.integration.backup.profiles import Profile, Request
+from e2e.support.store_profiles import Profile, Request
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -1,4 +1,4 @@
-"""Who may connect to a cluster: its EtcdUsers and its NetworkPolicies."""
+"""The EtcdUsers of a cluster."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from etcd_operator.api.cluster import Json
     from etcd_operator.api.user import UserSpec
     from etcd_operator.observation.pod import Meta
     from etcd_operator.observation.unknown import Unknown
@@ -20,11 +19,3 @@ class User:
     generation: int
     spec: UserSpec
     password: str | Unknown | None = field(default=None, repr=False)
-
-
-@dataclass(frozen=True, slots=True)
-class Policy:
-    """A NetworkPolicy of the cluster."""
-
-    meta: Meta
-    spec: Json

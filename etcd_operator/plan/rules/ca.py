@@ -13,18 +13,18 @@ from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.api.certificates import RotationStage as Stage
 from etcd_operator.api.conditions import Action
 from etcd_operator.observation.certificates import KeySet
-from etcd_operator.plan.facts.credentials import unusable_cas
-from etcd_operator.plan.facts.own_secrets import own_secrets
-from etcd_operator.plan.facts.rotation import (
+from etcd_operator.plan.facts.ca import unusable_cas
+from etcd_operator.plan.facts.ca_rotation import (
     lagging_members,
     members_are_settled,
     missing_proofs,
     outdated_client_secrets,
 )
+from etcd_operator.plan.facts.own_secrets import own_secrets
 from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import ChangeCA, Create, Delete, Patch, Plan
 from etcd_operator.plan.state import REQUEUE_SOON, wait
-from etcd_operator.resources.authorities import awaits_confirmation
+from etcd_operator.resources.ca import awaits_confirmation
 from etcd_operator.resources.ca_change import Copy, Move, Renew, Start, with_copies
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.trust import SECRET_GENERATIONS
@@ -130,8 +130,8 @@ def _next_stage(state: ClusterState) -> Plan | None:
     expired = (name for name, ca in state.cas.intact.items() if ca.keys.expires_at <= state.observed.at)
     missing += [f"a successor of the expired certificate in Secret {name}" for name in expired]
     if missing:
-        words = f"the rotation waits for {'; for '.join(missing)}"
-        return Plan(Action.UPDATE_CAS, words, state.record, requeue_after=2 * REQUEUE_SOON)
+        message = f"the rotation waits for {'; for '.join(missing)}"
+        return Plan(Action.UPDATE_CAS, message, state.record, requeue_after=2 * REQUEUE_SOON)
     backups = state.observed.certificates.backups
     if backups is None or backups:
         names = "EtcdBackups to be readable" if backups is None else f"EtcdBackup {', '.join(backups)} to end"

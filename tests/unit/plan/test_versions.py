@@ -11,7 +11,7 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.plan.model import Downgrade
 from etcd_operator.plan.rules.pods import ensure_pods
-from etcd_operator.plan.rules.upgrades import prepare_downgrade, set_version
+from etcd_operator.plan.rules.versions import prepare_downgrade, set_version
 from etcd_operator.plan.state import REQUEUE_SOON
 from etcd_operator.record import Removal, RemovalCause
 from etcd_operator.resources.kinds import Kind

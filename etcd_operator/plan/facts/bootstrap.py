@@ -1,4 +1,4 @@
-"""Which CAs the cluster has, and which members may start with an empty data directory."""
+"""Which members may start with an empty data directory."""
 
 from __future__ import annotations
 
@@ -7,34 +7,11 @@ from typing import TYPE_CHECKING
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
 from etcd_operator.resources import secret as keys
-from etcd_operator.resources.authorities import ca_names
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED, initial_cluster, member_of
 from etcd_operator.resources.secret import INITIAL_CLUSTER
 
 if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState
-
-
-def ca_secrets(state: ClusterState) -> tuple[str, ...]:
-    """Return the names of the CA Secrets that the cluster needs: one for peers and one for clients.
-
-    With a shared CA, every application could send Raft messages to the peer port (etcd-behavior.md#tls-and-dns).
-    """
-    return tuple(ca_names(state.observed).values())
-
-
-def may_create_ca(state: ClusterState) -> bool:
-    """Return whether a missing CA can be created: not if a process may already trust another one."""
-    return not state.record.bootstrapped and not state.observed.pods and not state.takeover.keeps_cas
-
-
-def unusable_cas(state: ClusterState) -> dict[str, str]:
-    """Return why a CA can't issue certificates, by the name of its Secret.
-
-    The operator never replaces such a CA: members with certificates of different CAs can't connect to each other.
-    """
-    gone = (name for name in ca_secrets(state) if name not in state.observed.secrets and not may_create_ca(state))
-    return state.cas.problems | dict.fromkeys(gone, "it is gone")
 
 
 def may_bootstrap(state: ClusterState, member: str) -> bool:

@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 
 from etcd_operator import pki
-from etcd_operator.plan.facts.credentials import initial_cluster_value, may_bootstrap
+from etcd_operator.plan.facts.bootstrap import initial_cluster_value, may_bootstrap
 from etcd_operator.plan.model import WriteSecret
 from etcd_operator.plan.rules.certificates import write_secrets
 from etcd_operator.record import PendingCleanup

@@ -3,8 +3,8 @@
 from collections.abc import Callable
 
 from e2e.cluster.waiting import until
+from e2e.support.apiserver import ApiServer, RefusedError
 from e2e.support.waiting import DEADLINE
-from tests.integration.apiserver import ApiServer, RefusedError
 
 _MAPS = "/api/v1/namespaces/default/configmaps"
 _CACHED = "resourceVersion=0"

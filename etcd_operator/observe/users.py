@@ -1,4 +1,4 @@
-"""Reads a cluster's EtcdUsers, etcd's own users, and the NetworkPolicies. Clusters without them cost no request."""
+"""Reads a cluster's EtcdUsers and etcd's own users. Clusters without them cost no request."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from etcd_operator.api.user import UserSpec
 from etcd_operator.etcd.auth import ROOT, AuthStore
 from etcd_operator.etcd.errors import EtcdError
 from etcd_operator.kube.errors import NotFound, Refused, ServerFailed
-from etcd_operator.observation import Policy, Unknown, User
+from etcd_operator.observation import Unknown, User
 from etcd_operator.observe import parse
 from etcd_operator.observe.etcd import DEADLINE
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER_UID, PASSWORD_FOR, USER
+from etcd_operator.resources.ownership import PASSWORD_FOR, USER
 from etcd_operator.resources.password import read_password
 from etcd_operator.resources.users import PASSWORD, ROLE_PREFIX, role_of, secret_of, user_of
 
@@ -35,18 +35,14 @@ FRESH = timedelta(seconds=30)
 
 
 @dataclass(slots=True)
-class Access:
-    """Reads who may connect to one cluster, and caches etcd's users with the cluster ID and the time."""
+class UsersReader:
+    """Reads the users of one cluster, and caches etcd's users with the cluster ID and the time."""
 
-    operator_namespace: str = ""
     _known: tuple[int, datetime | None, AuthStore] | None = None
 
     async def read(self, kube: Kube, etcd: EtcdClient, observed: Observation) -> Observation:
-        """Return `observed` with users and policies. Raises Unreachable if the API server doesn't answer."""
+        """Return `observed` with its users. Raises Unreachable if the API server doesn't answer."""
         cluster = observed.cluster
-        if cluster.spec.network_policy is not None or "networkPolicies" in cluster.status:
-            policies = await _policies(kube, cluster)
-            observed = replace(observed, policies=policies, operator_namespace=self.operator_namespace)
         if _has_users(observed):
             users = await _users(kube, cluster)
             secrets = {**observed.secrets, **await _unlabelled(kube, observed, users)}
@@ -133,15 +129,6 @@ async def _unlabelled(kube: Kube, observed: Observation, users: tuple[User, ...]
                 secret = parse.secret(body)
                 found[name] = replace(secret, meta=replace(secret.meta, labels={USER: user.meta.name}))
     return found
-
-
-async def _policies(kube: Kube, cluster: Cluster) -> dict[str, Policy] | Unknown:
-    try:
-        bodies = await kube.list(Kind.POLICY, cluster.namespace, labels=f"{CLUSTER_UID}={cluster.meta.uid}")
-    except (Refused, NotFound, ServerFailed) as error:
-        return Unknown(error.message)
-    policies = (Policy(parse.meta(body), body["spec"]) for body in bodies)
-    return {policy.meta.name: policy for policy in policies if policy.meta.owner == cluster.meta.uid}
 
 
 async def _read_store(etcd: EtcdClient, at: Endpoint, known: AuthStore | None) -> AuthStore | Unknown:

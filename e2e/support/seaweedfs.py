@@ -14,11 +14,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from unittest.mock import patch
 
+from e2e.support.ports import free_ports
 from etcd_backup.errors import StoreError
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
 from etcd_operator import pki
-from tests.integration.ports import free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 import grpc
 
 from e2e.cluster import binaries
+from e2e.support.ports import free_ports
 from etcd_backup.errors import EtcdError
 from etcd_backup.etcd.members import Access, find_members
 from etcd_operator import pki
 from etcd_operator.etcd import rpc_pb2
-from tests.integration.ports import free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""The releases that must keep working, and what is recorded of them (README.md)."""
+"""The releases that must keep working, and what is recorded of them (tests/releases/README.md)."""
 
 import io
 import json
@@ -9,8 +9,8 @@ from pathlib import Path
 
 import yaml
 
-FOLDER = Path(__file__).parent
-ROOT = FOLDER.parents[1]
+ROOT = Path(__file__).parents[2]
+FOLDER = ROOT / "tests/releases"
 
 
 @dataclass(frozen=True)

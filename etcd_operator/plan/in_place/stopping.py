@@ -44,11 +44,11 @@ def fence_blocker(state: ClusterState, request: RestoreRequest) -> Blocker | Non
     """Return why the members can't be stopped safely; None if they can."""
     pods = (pod for pod in state.observed.pods.values() if pod.etcd_has_run and not pod.meta.deleting)
     if at_risk := sorted(pod.member for pod in pods if claim_terminating(state, pod.member)):
-        words = (
+        message = (
             f"the claim of {', '.join(at_risk)} is being deleted, and its data with it when the Pod ends: save the "
             "data, or delete that Pod yourself"
         )
-        return Blocker(_ACTION, BlockReason.DATA_LOST, words)
+        return Blocker(_ACTION, BlockReason.DATA_LOST, message)
     stopped = request.spec.stopped_nodes
     places = _may_run(state) | _earlier_members(state, request)
     lost = {name: node for name, node in places.items() if is_away(state, node)} | _silent_members(state)
@@ -56,11 +56,11 @@ def fence_blocker(state: ClusterState, request: RestoreRequest) -> Blocker | Non
     if len(away) < _quorum(state):
         return None
     nodes = {node for node in away.values() if node}
-    words = (
+    message = (
         f"{', '.join(sorted(away))} may still run on {', '.join(sorted(nodes))}, and acknowledge writes there. Bring "
         f"these nodes back, or switch them off and run: {stopped_nodes_command(state, request, nodes)}"
     )
-    return Blocker(_ACTION, BlockReason.MEMBERS_MAY_RUN, words)
+    return Blocker(_ACTION, BlockReason.MEMBERS_MAY_RUN, message)
 
 
 def stopped_nodes_command(state: ClusterState, request: RestoreRequest, nodes: set[str]) -> str:
@@ -83,10 +83,10 @@ def _stop_pods(
     if not pods:
         return None
     steps = tuple(step for pod in pods if (step := _stop(state, pod, force=force, stopped=stopped)))
-    words = f"stopping {', '.join(pod.member for pod in pods)}"
+    message = f"stopping {', '.join(pod.member for pod in pods)}"
     if isinstance(state.observed.nodes, Unknown) and not steps:
-        words += "; the operator can't read nodes: if one of theirs is lost, switch it off and list it in stoppedNodes"
-    return Plan(action, words, state.record, steps, requeue_after=REQUEUE_SOON if steps else 1.0)
+        message += "; the operator can't read nodes: if a node is lost, switch it off and list it in stoppedNodes"
+    return Plan(action, message, state.record, steps, requeue_after=REQUEUE_SOON if steps else 1.0)
 
 
 def abandoned(state: ClusterState) -> tuple[tuple[str, str], ...]:
@@ -153,8 +153,8 @@ def _earlier_pods(state: ClusterState) -> Plan | None:
     names = [each.name for each in pods if each.cluster_uid not in {"", state.identity.uid}]
     if state.record.accepts_clients or not names:
         return None
-    words = (
+    message = (
         f"waiting for the Pods {', '.join(names)} of the deleted EtcdCluster to end; if their node is switched off, "
         "delete them with --force"
     )
-    return Plan(Action.STOP_CLUSTER, words, state.record, requeue_after=1.0)
+    return Plan(Action.STOP_CLUSTER, message, state.record, requeue_after=1.0)

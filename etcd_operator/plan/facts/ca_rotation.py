@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_operator import pki
 from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.resources import secret as keys
-from etcd_operator.resources.authorities import ca_names, generation_of
+from etcd_operator.resources.ca import ca_names, generation_of
 from etcd_operator.resources.names import CLIENT_PORT, PEER_PORT
 from etcd_operator.resources.trust import CLIENT, PEER, has_outdated_trust
 

@@ -8,7 +8,7 @@ import pytest
 from etcd_operator.api.conditions import Action
 from etcd_operator.api.user import Method
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.logins import OVERLAP, next_credentials
+from etcd_operator.plan.facts.user_secrets import OVERLAP, next_credentials
 from etcd_operator.resources.users import Credentials, Login, _username
 from tests.builders import IDENTITY, NOW, Stage, an_observation, having, with_data
 from tests.unit.plan.decide import cluster_state, decide, secret_step

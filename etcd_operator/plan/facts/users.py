@@ -14,7 +14,7 @@ from etcd_operator.api.user import DefaultClient
 from etcd_operator.etcd import auth
 from etcd_operator.etcd.auth import ROOT, AuthStore, on_prefix
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.logins import saved_credentials, wanted_roles
+from etcd_operator.plan.facts.user_secrets import saved_credentials, wanted_roles
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.users import CLIENT_ROLE, role_of, user_of

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import yaml
 
-from etcd_operator.observe.corruption import PATTERNS, CorruptionPattern, corruption_reason
+from etcd_operator.observe.damage_messages import PATTERNS, CorruptionPattern, corruption_reason
 
 RECORDED: dict[str, list[dict[str, Any]]] = yaml.safe_load(
     Path(__file__).with_name("termination_messages.yaml").read_text(encoding="utf-8")

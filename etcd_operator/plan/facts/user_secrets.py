@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.auth import ROOT, AuthStore
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.credentials import unusable_cas
+from etcd_operator.plan.facts.ca import unusable_cas
 from etcd_operator.resources.ownership import ROTATE
 from etcd_operator.resources.users import Credentials, new_login, role_of, secret_of
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from etcd_operator.runtime.turns import LONGEST, Turns
+from etcd_operator.runtime.slots import LONGEST, Slots
 from tests.unit.virtual_time import now, run
 
 
@@ -12,7 +12,7 @@ class Race:
     """Tasks that each wait for a slot. `began` has their names in the order in which they started."""
 
     def __init__(self, places: int) -> None:
-        self.turns = Turns[str](places)
+        self.slots = Slots[str](places)
         self.began: list[str] = []
         self.tasks: dict[str, asyncio.Task[None]] = {}
 
@@ -23,7 +23,7 @@ class Race:
         await asyncio.sleep(0)
 
     async def _run(self, name: str, lasting: float, *, urgent: bool) -> None:
-        async with self.turns.take(name, urgent=urgent):
+        async with self.slots.take(name, urgent=urgent):
             self.began.append(name)
             await asyncio.sleep(lasting)
 
@@ -49,8 +49,8 @@ def test_changed_objects_go_before_routine_reconciles() -> None:
         race = Race(1)
         await race.start("running", "routine", "changes later", lasting=0.5)
         await race.start("changed", lasting=0.5, urgent=True)
-        race.turns.hurry("changes later")
-        race.turns.hurry("running")
+        race.slots.hurry("changes later")
+        race.slots.hurry("running")
         await race.ends()
         assert race.began == ["running", "changed", "changes later", "routine"]
 

@@ -10,7 +10,7 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.rules.users import next_auth_record
 from etcd_operator.record import Rollback
 from etcd_operator.resources.users import CLIENT_ROLE, Credentials
-from etcd_operator.status import access
+from etcd_operator.status import users
 from etcd_operator.status.health import health
 from etcd_operator.status.warnings import warnings
 from tests.builders import (
@@ -33,7 +33,7 @@ REVOKED = a_store(users={SECOND.username: {ROLE}})
 
 
 def auth_status(observed):
-    return access.auth_status(observed, next_auth_record(observed))
+    return users.auth_status(observed, next_auth_record(observed))
 
 
 def status_of(observed, user=CART):

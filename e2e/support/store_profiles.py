@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 FOLDER = "eu/shop/"
 """The part of the bucket that the guide's permissions are for."""
 
-_GUIDE = Path(__file__).parents[3] / "docs/guides/backups.md"
+_GUIDE = Path(__file__).parents[2] / "docs/guides/backups.md"
 _DENIED = (403, "AccessDenied", "Access Denied")
 _READS = ("GetObject", "HeadObject")
 _WRITES = ("PutObject", "PutManifest", "CompleteMultipartUpload")

@@ -18,7 +18,7 @@ LONGEST = 1.0
 """Seconds after which a reconcile no longer counts toward the limit: it is waiting for responses and uses no CPU."""
 
 
-class Turns(Generic[Key]):
+class Slots(Generic[Key]):
     """The slots for running reconciles, and the queue of waiting objects."""
 
     def __init__(self, places: int = AT_A_TIME) -> None:

@@ -1,4 +1,4 @@
-"""Builds `status.auth` and `status.networkPolicies`, and the warnings about permissions."""
+"""Builds `status.auth` and the warnings about permissions."""
 
 from __future__ import annotations
 
@@ -9,16 +9,14 @@ from etcd_operator.api.user import DefaultClient, UserReason
 from etcd_operator.etcd.auth import ROOT, AuthStore
 from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, NEWEST
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.auth import (
+from etcd_operator.plan.facts.user_secrets import has_own_secret, needs_rotation, saved_credentials
+from etcd_operator.plan.facts.users import (
     changes_for,
     client_user,
     is_foreign,
     is_marked,
 )
-from etcd_operator.plan.facts.logins import has_own_secret, needs_rotation, saved_credentials
-from etcd_operator.record.auth import AuthRecord, auth_fields
-from etcd_operator.resources.names import Identity
-from etcd_operator.resources.policies import policy_names
+from etcd_operator.record.users import AuthRecord, auth_fields
 from etcd_operator.resources.secret import CA_BUNDLE
 from etcd_operator.resources.users import CLIENT_ROLE, USERNAME, role_of, secret_of, user_of
 from etcd_operator.status.versions import releases_in_use
@@ -29,16 +27,6 @@ if TYPE_CHECKING:
 
 OTHERS_LISTED, LONGEST_NAME = 20, 100
 """Whoever may create users in etcd must not be able to fill the status."""
-
-
-def policies_status(observed: Observation) -> list[str] | None:
-    """Return the policies that exist or are about to. While there are any, the operator reads them."""
-    cluster = observed.cluster
-    if cluster.spec.network_policy is not None:
-        return list(policy_names(Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)))
-    if isinstance(observed.policies, Unknown):
-        return list(cluster.status["networkPolicies"])
-    return sorted(observed.policies) or None
 
 
 def auth_status(observed: Observation, record: AuthRecord) -> Json | None:

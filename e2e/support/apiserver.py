@@ -25,7 +25,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from e2e.cluster import binaries
-from tests.integration.ports import free_ports
+from e2e.support.ports import free_ports
 
 if TYPE_CHECKING:
     from pathlib import Path
