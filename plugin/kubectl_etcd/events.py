@@ -15,8 +15,8 @@ from kubectl_etcd import clusters, operator_state
 from kubectl_etcd.clusters import name_of
 from kubectl_etcd.errors import ApiError
 from kubectl_etcd.kube import attempt
+from kubectl_etcd.moments import moment
 from kubectl_etcd.terminal import WARN, Styled, document, say, table, warn
-from kubectl_etcd.units import moment
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

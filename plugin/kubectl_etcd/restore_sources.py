@@ -13,8 +13,9 @@ from etcd_operator.resources.quantity import whole_number
 from kubectl_etcd import backups, clusters
 from kubectl_etcd.clusters import label, name_of
 from kubectl_etcd.errors import PluginError, nearest
+from kubectl_etcd.moments import moment
 from kubectl_etcd.terminal import warn
-from kubectl_etcd.units import moment, seconds_of
+from kubectl_etcd.units import seconds_of
 
 if TYPE_CHECKING:
     from kubectl_etcd.health import Health

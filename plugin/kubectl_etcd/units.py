@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
 
 from kubectl_etcd.errors import PluginError
 
@@ -30,22 +30,6 @@ def seconds_of(text: str) -> int:
     if not re.fullmatch(r"0|([0-9]{1,5}[dhms])+", text):
         raise PluginError(f'"{text}" is not a duration: write it with units, such as 90s, 1h30m or 2d')
     return sum(int(number) * _SECONDS[unit] for number, unit in re.findall(r"(\d+)(\w)", text) if unit in _SECONDS)
-
-
-def moment(text: str, now: datetime) -> datetime:
-    """Return a time that is written with its zone, or as a duration before `now`. Raises PluginError."""
-    text = text.strip()
-    if re.fullmatch(r"([0-9]{1,5}[dhms])+( ago)?", text):
-        return now - timedelta(seconds=seconds_of(text.removesuffix(" ago")))
-    try:
-        time = datetime.fromisoformat(re.sub(r" ?(UTC|z)$", "Z", text))
-    except ValueError:
-        example = now.strftime("%Y-%m-%dT%H:%MZ")
-        raise PluginError(f'"{text}" is not a time: write {example}, or how long ago, such as 2h30m') from None
-    if time.tzinfo is None:
-        written = time.isoformat()
-        raise PluginError(f'"{text}" has no time zone: write {written}Z for UTC, or with an offset, {written}+01:00')
-    return time.astimezone(UTC)
 
 
 def count(number: int, noun: str) -> str:
