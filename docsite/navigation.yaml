@@ -1,5 +1,6 @@
 # The site's navigation, by task. A pattern takes the pages that no other entry names, so new pages need no entry.
 nav:
+  - Tutorial: tutorial.md
   - Overview: index.md
   - Comparison: comparison.md
   - Install:
