@@ -36,7 +36,7 @@ _COMPACTIONS = (b"finishedCompactRev", b"scheduledCompactRev")
 MALFORMED = (struct.error, IndexError, RecursionError, UnicodeDecodeError)
 
 LARGEST_INDEX = 32 * 1024 * 1024
-"""The most bytes that are read of one bucket, such as that of the users. Keys and values are never read."""
+"""The most bytes that are read of one bucket, such as that of the users."""
 
 DEEPEST = 64  # levels of branch pages; 8 GiB have about 5
 _LONGEST_KEY = 1024
@@ -99,6 +99,11 @@ class Database:
         top = self._top(bucket)
         return iter(()) if top is None else self._below(top)
 
+    def rows(self) -> Iterator[tuple[bytes, bytes]]:
+        """The revisions of all keys, oldest first. Unlike `items`, it reads a bucket of any size."""
+        top = self._top(b"key")
+        return iter(()) if top is None else self._below(top, largest=self._size)
+
     def last_key(self, bucket: bytes) -> bytes:
         """The last key of a bucket; empty if it has none. Its page isn't read whole, because values can be large."""
         value = self._bucket(bucket)
@@ -153,7 +158,7 @@ class Database:
         root, _ = BUCKET.unpack_from(value)
         return self._page(root) if root else value[BUCKET.size :]
 
-    def _below(self, page: bytes) -> Iterator[tuple[bytes, bytes]]:
+    def _below(self, page: bytes, largest: int = LARGEST_INDEX) -> Iterator[tuple[bytes, bytes]]:
         waiting: list[int] = []
         seen: set[int] = set()
         size = 0
@@ -169,7 +174,7 @@ class Database:
                 raise too_deep()
             seen.add(number)
             page = self._page(number)
-            if (size := size + len(page)) > LARGEST_INDEX:
+            if (size := size + len(page)) > largest:
                 raise PagesError(f"a bucket of its metadata is larger than {LARGEST_INDEX // 2**20} MiB")
 
     def _page(self, number: int) -> bytes:

@@ -29,7 +29,6 @@ _LARGEST_MESSAGE = 16 * 1024 * 1024
 _OPTIONS = (
     ("grpc.enable_retries", 0),
     ("grpc.enable_http_proxy", 0),
-    ("grpc.max_receive_message_length", _LARGEST_MESSAGE),
     # A fixed window instead of one that grows, and no thread for each stream: 50 MiB less memory at the same speed.
     ("grpc.http2.lookahead_bytes", _WINDOW),
     ("grpc.http2.bdp_probe", 0),
@@ -109,7 +108,7 @@ def snapshot_at(access: Access, endpoint: str, pipeline: Pipeline) -> Iterator[t
     Raises EtcdError if the stream breaks. Whether it was complete must be checked by its hash. Ends when `pipeline`
     stops: an open snapshot keeps etcd from reusing free pages.
     """
-    with _connected(access, endpoint) as connection:
+    with connected(access, endpoint) as connection:
         read = connection.channel.unary_stream(
             "/etcdserverpb.Maintenance/Snapshot",
             request_serializer=rpc_pb2.SnapshotRequest.SerializeToString,
@@ -136,7 +135,7 @@ def snapshot_at(access: Access, endpoint: str, pipeline: Pipeline) -> Iterator[t
 
 def count_keys(access: Access, endpoint: str, *, within: float) -> int:
     """Let a member read its whole database, and return how many keys it serves; raises EtcdError if it can't."""
-    with _connected(access, endpoint) as connection:
+    with connected(access, endpoint) as connection:
         _ask(connection, "Maintenance/HashKV", rpc_pb2.HashKVRequest(), rpc_pb2.HashKVResponse, within=within)
         keys: int = _ask(connection, "KV/Range", _COUNT_ALL, rpc_pb2.RangeResponse, within=within).count
     return keys
@@ -144,7 +143,7 @@ def count_keys(access: Access, endpoint: str, *, within: float) -> int:
 
 def current_revision(access: Access, member: Member) -> int:
     """Return the revision of a linearizable read through a member; raises EtcdError."""
-    with _connected(access, member.endpoint) as connection:
+    with connected(access, member.endpoint) as connection:
         newest = _ask(connection, "KV/Range", rpc_pb2.RangeRequest(key=_HEALTH_KEY), rpc_pb2.RangeResponse)
     return int(newest.header.revision)
 
@@ -154,14 +153,16 @@ def hash_of(access: Access, member: Member, revision: int, *, within: float) -> 
 
     The member applies no writes meanwhile.
     """
-    with _connected(access, member.endpoint) as connection:
+    with connected(access, member.endpoint) as connection:
         request = rpc_pb2.HashKVRequest(revision=revision)
         answer = _ask(connection, "Maintenance/HashKV", request, rpc_pb2.HashKVResponse, within=within)
     return KeyHash(answer.hash, revision or answer.header.revision, answer.compact_revision)
 
 
 @dataclass(frozen=True, slots=True)
-class _Connection:
+class Connection:
+    """A channel to one member. `metadata` belongs to each call."""
+
     endpoint: str
     channel: Any
     metadata: tuple[tuple[str, str], ...] = ()
@@ -170,7 +171,7 @@ class _Connection:
 def _examine(access: Access, endpoint: str) -> Member | str:
     """The member at `endpoint`, or why it can't give a snapshot."""
     try:
-        with _connected(access, endpoint) as connection:
+        with connected(access, endpoint) as connection:
             status = _ask(connection, "Maintenance/Status", rpc_pb2.StatusRequest(), rpc_pb2.StatusResponse)
             if any("CORRUPT" in error for error in status.errors):
                 raise RefusedError(
@@ -195,27 +196,29 @@ def _examine(access: Access, endpoint: str) -> Member | str:
 
 
 @contextmanager
-def _connected(access: Access, endpoint: str) -> Iterator[_Connection]:
+def connected(access: Access, endpoint: str, *, largest_message: int = _LARGEST_MESSAGE) -> Iterator[Connection]:
+    """Yield a connection that is signed in. `largest_message` is in bytes, and -1 for any size."""
+    options = (*_OPTIONS, ("grpc.max_receive_message_length", largest_message))
     url = urlsplit(endpoint)
     target = f"unix:{url.path}" if url.scheme == "unixs" else url.netloc
     if url.scheme == "http":
-        opened = grpc.insecure_channel(target, options=_OPTIONS)
+        opened = grpc.insecure_channel(target, options=options)
     else:
         credentials = grpc.ssl_channel_credentials(access.ca or _system_cas(), access.key, access.certificate)
         name = () if access.server_name is None else (("grpc.ssl_target_name_override", access.server_name),)
-        opened = grpc.secure_channel(target, credentials, options=(*_OPTIONS, *name))
+        opened = grpc.secure_channel(target, credentials, options=(*options, *name))
     with opened as channel:
-        connection = _Connection(endpoint, channel)
+        connection = Connection(endpoint, channel)
         yield connection if access.user is None else _signed_in(connection, access.user, access.password or "")
 
 
-def _signed_in(connection: _Connection, user: str, password: str) -> _Connection:
+def _signed_in(connection: Connection, user: str, password: str) -> Connection:
     request = rpc_pb2.AuthenticateRequest(name=user, password=password)
     token = _ask(connection, "Auth/Authenticate", request, rpc_pb2.AuthenticateResponse).token
-    return _Connection(connection.endpoint, connection.channel, (("token", token),))
+    return Connection(connection.endpoint, connection.channel, (("token", token),))
 
 
-def _ask(connection: _Connection, call: str, request: Any, reply: Any, *, within: float = _CALL_TIMEOUT) -> Any:
+def _ask(connection: Connection, call: str, request: Any, reply: Any, *, within: float = _CALL_TIMEOUT) -> Any:
     ask = connection.channel.unary_unary(
         f"/etcdserverpb.{call}",
         request_serializer=type(request).SerializeToString,
@@ -226,7 +229,7 @@ def _ask(connection: _Connection, call: str, request: Any, reply: Any, *, within
 
 
 @contextmanager
-def _explained(connection: _Connection, call: str) -> Iterator[None]:
+def _explained(connection: Connection, call: str) -> Iterator[None]:
     """Turn gRPC's errors into EtcdError, with the remedy where there is one."""
     try:
         yield
