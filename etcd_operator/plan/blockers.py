@@ -66,7 +66,7 @@ _REASON = {
 
 
 def blockers(state: ClusterState) -> tuple[Blocker, ...]:
-    """Return why the cluster doesn't match the spec: problems of the cluster first, then those of each member."""
+    """Return why the cluster doesn't match the spec: cluster-wide problems first, then each member's problems."""
     # The member list of a rolled back cluster may be outdated, and advice that follows from it wrong.
     of_membership = () if state.record.rolled_back else _of_membership(state)
     return (

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Emergency(Enum):
-    """A state in which the usual operations are unsafe. The value tells users why, and what ends it."""
+    """A state in which the usual operations are unsafe. The value explains the cause and what ends it."""
 
     ROLLBACK = "the data was rolled back, and a user has to accept that or restore the cluster"
     DATA_DIFFERS = "the members have different data"

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState
 
 _REPLACEABLE = frozenset({Kind.SERVICE, Kind.SECRET, Kind.BUDGET, Kind.POLICY})
-"""Kinds that hold no data. The deletion of any other kind counts as that of a claim."""
+"""Kinds that hold no data. Deleting any other kind is treated like deleting a claim."""
 
 
 def operations(state: ClusterState, step: Step) -> tuple[Operation, ...]:  # noqa: PLR0911 - one case for each kind

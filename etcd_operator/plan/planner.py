@@ -16,14 +16,14 @@ next reconcile can act on it.
 | 7 | select_backup | a cluster with a backup must never start empty |
 | 8 | record_restored | etcd starts only on complete data |
 | 9 | initialize | the names of the first members are saved before anything is created for them |
-| 10 | request_volume_check | a volume is combined before its member counts as lost |
+| 10 | request_volume_check | a volume is checked before its member counts as lost |
 | 11 | sync_membership | the record must match etcd's member list before anything is decided from it |
 | 12 | complete_restore | clients can connect before other members join |
 | 13 | select_members | who joins and who is removed is saved before the first step for it |
 | 14 | set_version | the version of new Pods is saved before one is created |
 | 15 | forget_abandoned | it only ends a warning |
 | 16 | record_hashes | a damaged member is named before it is removed |
-| 17 | advance_round | whose turn it is to defragment is saved before its Pod is deleted |
+| 17 | advance_round | the next member to defragment is saved before its Pod is deleted |
 
 Otherwise these rules act together. A step that Kubernetes rejects for one of them doesn't stop the others. Each looks
 only at what was observed, and none relies on another one's step in the same plan.
@@ -44,7 +44,7 @@ only at what was observed, and none relies on another one's step in the same pla
 | 29 | back_up | nothing: Jobs take the backups |
 | 30 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
-Beside them, CAs are renewed. update_cas rotates them only if no step concerns a Secret or a member.
+Beside them, CAs are renewed. update_cas rotates them only if no step affects a Secret or a member.
 
 With nothing else to do, keep_client_ca updates the copy of the client CA. NetworkPolicies are applied beside any plan,
 because the first Pod of a restore already needs its policy. So is what is known about the data on each claim.

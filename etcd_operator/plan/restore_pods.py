@@ -24,7 +24,7 @@ RETRY_REJECTED_AFTER = timedelta(minutes=5)
 """The same if the backup is missing or can't be restored. After a change of the spec, it retries immediately."""
 
 KUBELET_SILENT_AFTER = timedelta(seconds=10)
-"""How long after its grace period a Pod must have ended. If it hasn't, its node is lost."""
+"""How long after its grace period a Pod must have stopped. If it hasn't, its node is lost."""
 
 NODE_LOST_AFTER = timedelta(seconds=30)
 """How long a node may be lost before another first member is restored. No client has written anything yet."""
@@ -64,7 +64,7 @@ def deletion(state: ClusterState, pod: RestorePod, why: str) -> Delete | None:
 
 
 def is_silent(state: ClusterState, pod: RestorePod) -> bool:
-    """Return whether a Pod that is being deleted should have ended, but its kubelet hasn't reported that."""
+    """Return whether a Pod that is being deleted should have stopped, but its kubelet hasn't reported that."""
     return pod.ends_by is not None and state.observed.at - pod.ends_by > KUBELET_SILENT_AFTER
 
 

@@ -95,7 +95,7 @@ def _unreachable(observed: Observation) -> Iterator[str]:
 
 
 def _members(observed: Observation) -> Iterator[str]:
-    """Yield what the Pods are doing that aren't ready, and those of a restore."""
+    """Yield what the unready Pods and the restore Pods are doing."""
     pods = [pod for _, pod in sorted(observed.pods.items()) if pod.meta.deleting or not pod.etcd_ready]
     yield from (f"{pod.member}: {_activity(observed, pod)}" for pod in pods)
     if any(pod.running or pod.start_check_running for pod in pods):

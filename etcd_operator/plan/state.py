@@ -38,8 +38,8 @@ class Takeover:
     """What the rules must know about the other cluster during a restore in place, whose objects they don't see.
 
     `names` are taken. The new revision is at least `revision`. With `keeps_cas`, no CA may be created or rotated.
-    `client_ca` is the Secret with an earlier cluster's CA. `version` is that of the members whose volumes are the
-    source.
+    `client_ca` is the Secret with an earlier cluster's CA. `version` is the etcd version of the members whose volumes
+    are the source.
     """
 
     names: frozenset[str] = frozenset()
@@ -234,9 +234,9 @@ class Membership:
     """Cluster membership as reported by etcd, keyed by our member names.
 
     `in_quorum` are voters that answer a linearizable read. One that doesn't serve clients yet can prove it on its
-    metrics port. `remaining` are those of them whose Pod isn't stopping. `reads_ok` are all members, also learners,
-    that proved it on the metrics port. `unmanaged` are members that the operator didn't add, and voters that aren't
-    recorded. `leader` is the voter that leads, None if no healthy one says so of itself.
+    metrics port. `remaining` are the voters in `in_quorum` whose Pod isn't stopping. `reads_ok` are all members, also
+    learners, that proved it on the metrics port. `unmanaged` are members that the operator didn't add, and voters that
+    aren't recorded. `leader` is the voter that leads, None if no healthy one says so of itself.
     """
 
     voters: dict[str, Member]

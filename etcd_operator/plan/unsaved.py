@@ -7,7 +7,7 @@ that, only those steps run that need no new record: they restore what the member
 | --- | --- | --- |
 | create or correct a Service or the disruption budget | yes | etcd's member list and the stored record define them |
 | create a Pod | on a claim that the member has used | it starts with its data, or not at all |
-| delete a Pod | if it has ended | it can only be recreated afterwards |
+| delete a Pod | if it has terminated | it can only be recreated afterwards |
 | stop traffic and held members after a rollback | yes | each write would make it worse |
 | label a Pod or a claim | yes | otherwise a new Pod would receive no client traffic |
 | save what is known about a claim's data | yes | a restore relies on it |
@@ -56,7 +56,7 @@ _RULES: tuple[Callable[[ClusterState], Plan | None], ...] = (
 
 
 def repair(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -> tuple[Step, ...]:
-    """Return the steps that restore the observed cluster without a new record. The arguments are those of `plan`."""
+    """Return the steps that restore the observed cluster without a new record. The arguments are as for `plan`."""
     state = with_rollback(ClusterState(observed, start_check, entropy))
     if not state.record.accepts_clients or state.spec.replicas == 0 or check_preconditions(state) is not None:
         return ()

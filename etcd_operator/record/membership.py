@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 class InPlace:
     """The EtcdRestore that is replacing the cluster (docs/adr/0015-restore-in-place.md).
 
-    `other` is the record of the new cluster, except in the phase Starting, when it is that of the old one.
+    `other` is the record of the new cluster, except in the phase Starting, when it is the old cluster's record.
     `last_revision` is the old cluster's last known one. `progress` and `message` are for users.
     """
 
@@ -86,7 +86,7 @@ class MembershipRecord:
 
     @property
     def held(self) -> tuple[str, ...]:
-        """Members that must not start, because their data may be newer than that of the quorum."""
+        """Members that must not start, because their data may be newer than the quorum's data."""
         return () if self.rollback is None else self.rollback.held
 
     @property

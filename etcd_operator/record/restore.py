@@ -39,8 +39,8 @@ class Restore:
     """The backup from which the cluster is restored, and how far that is.
 
     `path` is the exact backup in the EtcdBackupStore `store_name`, which was chosen for `requested_path`. `revision` is
-    the newest one in the backup, and `new_revision` the one with which the restored cluster begins. `size` is that of
-    the database in bytes. `missing_user` is the user of the client certificate, if the restored etcd doesn't have it.
+    the newest one in the backup, and `new_revision` the one with which the restored cluster begins. `size` is the
+    database size in bytes. `missing_user` is the user of the client certificate, if the restored etcd doesn't have it.
     `copies` are earlier first members whose volumes have the data, too. They are kept until the restore is complete.
 
     If the source is a `volume`, there is no store. `source_cluster_id` is the cluster that had the data, if known, and

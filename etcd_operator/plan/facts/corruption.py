@@ -50,7 +50,7 @@ def trusted_majority(state: ClusterState) -> tuple[str, ...]:
 
 
 def outvoted(state: ClusterState) -> frozenset[str]:
-    """Return the voters whose data has differed from that of a trusted majority, also in an earlier comparison."""
+    """Return the voters whose data differed from a trusted majority's data, in this or an earlier comparison."""
     hashes, right = state.record.maintenance.hashes, trusted_majority(state)
     found = {name for group in hashes.groups if right and group != right for name in group}
     return frozenset((found | {*hashes.damaged}) & {*state.record.voters}) | _saved_as(state, DataState.DAMAGED)

@@ -28,7 +28,7 @@ def may_have_data(state: ClusterState, member: str) -> bool:
 
 
 def verdicts(state: ClusterState) -> dict[str, Verdict]:
-    """Return what is known against each claim, also those of earlier clusters. The others count as good copies."""
+    """Return the known problem of each claim, including earlier clusters' claims. Other claims count as good copies."""
     claims = {**state.observed.kept_claims, **state.observed.claims}
     saved = {name: read_verdict(claim.meta.annotations) for name, claim in claims.items()}
     record, cluster_id = state.record, hex_id(state.record.cluster_id or 0)

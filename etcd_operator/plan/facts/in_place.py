@@ -59,7 +59,7 @@ def earlier_cluster_id(observed: Observation) -> str | None:
 
 
 def source_claims(state: ClusterState, source: VolumeSource) -> dict[str, Claim]:
-    """Return the claims that may have a log of the source's cluster. That of a joining member may lack the label."""
+    """Return the claims that may have a WAL of the source cluster. A joining member's claim may lack the label."""
     record, claims = state.record, {**state.observed.kept_claims, **state.observed.claims}
     members = record.all_members if record.cluster_id == source.cluster_id else ()
     if source.claim_name is not None:

@@ -38,7 +38,7 @@ def _is_promotable(state: ClusterState, membership: Membership, name: str) -> bo
 def is_ready_to_join(state: ClusterState, joining: str) -> bool:
     """Return whether `joining` is ready to join, and its start check asks a healthy member.
 
-    A Pod's status may be out of date: that of a lost node never changes, and an evicted Pod keeps the state of its
+    A Pod's status may be out of date: it never changes on a lost node, and an evicted Pod keeps the state of its
     containers. An outdated Pod doesn't count either, because it is about to be recreated.
     """
     observed, membership = state.observed, state.membership

@@ -43,7 +43,7 @@ def has_gateway_certificate(state: ClusterState) -> bool:
 
 
 def operator_texts(state: ClusterState) -> dict[str, str]:
-    """Return the name that the operator verifies, if it can't be that of each member."""
+    """Return the name that the operator verifies, if it can't use each member's own name."""
     name = member_host(state.identity, state.identity.client_service)
     return {SERVER_NAME: name} if _shares_certificate(state) else {}
 

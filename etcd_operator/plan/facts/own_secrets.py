@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def own_secrets(state: ClusterState) -> Certificates:
-    """Return the observed Secrets. One that was put back to an earlier certificate is among the rejected ones."""
+    """Return the observed Secrets. A Secret that was reverted to an earlier certificate counts as rejected."""
     found, ca = state.observed.certificates, state.cas.intact.get(state.identity.client_ca_secret)
     if ca is not None and (problem := _old_copy(found.own_ca, ca.keys.ca) or _is_above(found.own_ca, ca.keys.ca)):
         found = replace(found, own_ca=None, rejected={**found.rejected, "clientCASecretName": problem})

@@ -99,7 +99,7 @@ def next_restart(state: ClusterState, membership: Membership) -> NextRestart | N
         and (names := _has_turn(state, pod) or state.changed_settings(pod))
         # `ensure_pods` recreates such a Pod at once. In the queue, it would hold up the others.
         and not can_restart_now(state, pod)
-        # Kubernetes would delete the claim, and the data, as soon as the Pod has ended.
+        # Kubernetes would delete the claim, and the data, as soon as the Pod terminates.
         and not claim_terminating(state, name)
         # With a quota below the size of the database, this member would stop the writes of the whole cluster.
         and (too_large_database(state, membership, name) is None or names == _DEFRAGMENTS)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def in_store(observed: Observation, backups: Iterable[Backup]) -> tuple[Backup, ...]:
-    """Return the backups without those that have ended in another bucket or folder than the cluster's store has."""
+    """Return the backups, except finished backups in a different bucket or folder from the cluster's store."""
     store = observed.backup_store
     if isinstance(store, Unknown):
         return tuple(backups)

@@ -1,4 +1,4 @@
-"""What must change in etcd, so that its users are those of `spec.auth` and of the EtcdUsers (docs/adr/0019-users.md).
+"""What must change in etcd, so that its users match `spec.auth` and the EtcdUsers (docs/adr/0019-users.md).
 
 A user is the operator's if it has the operator's role for its name. One without any role counts while a Secret names
 it: etcd needs two calls to create a user with a role.
@@ -98,7 +98,7 @@ def _roles(store: AuthStore, username: str, wanted: frozenset[str]) -> Iterator[
 
 
 def _of_cluster(observed: Observation, store: AuthStore) -> Iterator[AuthChange]:
-    """Yield the changes for the operator's own user, and for that of the client Secret."""
+    """Yield the changes for the operator's own user, and for the client Secret's user."""
     settings, client = observed.cluster.spec.auth, client_user(observed)
     if settings is None or not settings.enabled:
         return

@@ -248,7 +248,7 @@ class _Moment:
     def _saving(
         self, plan: Plan, progress: str, *, phase: Phase | None = None, old: MembershipRecord | None = None
     ) -> Plan:
-        """Return `plan`, whose record is that of the new cluster, with both records as the status has them."""
+        """Return `plan`, which has the new cluster's record, with both records arranged as in the status."""
         phase, old = phase or self.run.phase, old or self.old
         own, other = (plan.record, old) if phase is Phase.STARTING else (old, plan.record)
         revision = self.run.last_revision

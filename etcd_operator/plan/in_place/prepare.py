@@ -32,7 +32,7 @@ def is_prepared(new: MembershipRecord) -> bool:
 
 
 def prepare(old: ClusterState, new: ClusterState, request: RestoreRequest) -> Plan:
-    """Return the next step toward a first member with verified data. The plan's record is that of `new`."""
+    """Return the next step toward a first member with verified data. The plan has the record of `new`."""
     source = request.spec.source.volumes
     if source is not None and not new.record.voters:
         return select_volume(old, new, request, source)
@@ -48,7 +48,7 @@ def prepare(old: ClusterState, new: ClusterState, request: RestoreRequest) -> Pl
 def keeping_claims(plan: Plan, new: ClusterState, request: RestoreRequest) -> Plan:
     """Return a plan of the new cluster such that it never deletes a bound claim.
 
-    If Kubernetes was put back to an earlier moment, a claim that looks unused may have the newest writes. A joining
+    If Kubernetes itself was restored from a backup, a claim that looks unused may have the newest writes. A joining
     member whose claim is in the way is given up instead.
     """
     claims = new.observed.claims

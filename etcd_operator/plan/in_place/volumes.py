@@ -1,4 +1,4 @@
-"""Finds the volume with the best log among those of members that have stopped."""
+"""Finds the volume with the most up-to-date WAL among the volumes of stopped members."""
 
 from __future__ import annotations
 
@@ -148,7 +148,7 @@ def _survey(state: ClusterState, request: RestoreRequest, source: VolumeSource) 
             survey.useless[name] = why
         elif current is not None and current.succeeded and current.reports.log is not None:
             log = survey.logs[name] = current.reports.log
-            # No start check may have run since the volume was put back.
+            # No start check may have run since the volume was reverted to a disk snapshot.
             if verdict is None and log.revision < minimum_revision(state, name):
                 survey.verdicts[name] = Verdict(DataState.OUTDATED, log.revision)
         else:

@@ -1,6 +1,6 @@
 """Defragments members by restarting them, one at a time, and repairs NOSPACE (docs/adr/0017-maintenance.md).
 
-These rules only say whose turn it is. rollout.py restarts that member like any other, and its next Pod lets etcd
+These rules only choose the next member. rollout.py restarts that member like any other, and its next Pod lets etcd
 defragment before it serves.
 """
 

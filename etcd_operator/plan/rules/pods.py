@@ -171,7 +171,7 @@ def _released(pod: Pod) -> str | None:
 
 
 def _addresses_known(state: ClusterState, member: str) -> bool:
-    """Return whether the Services exist that the member needs: before bootstrap, also those of the first members."""
+    """Return whether the Services that the member needs exist. Before bootstrap, it needs every initial member's."""
     asked = (member,) if state.record.bootstrapped else (*state.record.voters, member)
     return all(name in state.observed.services for name in asked)
 
@@ -228,7 +228,7 @@ def _make_room_reason(state: ClusterState, member: str) -> str | None:
 
 
 def _claim_going_away(state: ClusterState, pod: Pod) -> str | None:
-    """Return why a joining member's Pod is useless: Kubernetes deletes its claim when the Pod ends."""
+    """Return why a joining member's Pod can't be used: Kubernetes deletes its claim when the Pod ends."""
     claim = state.observed.claims.get(pod.member)
     waits = pod.member in state.record.joining and not pod.etcd_has_run
     return f"the claim of {pod.member} is being deleted" if waits and (claim is None or claim.meta.deleting) else None
@@ -289,7 +289,7 @@ def _restart(state: ClusterState, member: str) -> Restart:
 
 
 def _fails_initial_check(state: ClusterState, pod: Pod) -> str | None:
-    """Return why a Pod is replaced by one in which etcd doesn't compare its data with that of its peers."""
+    """Return why a Pod is replaced by one in which etcd doesn't compare its data with its peers' data."""
     is_due = pod.fails_initial_check and pod.member in state.record.maintenance.hashes.unchecked
     skips = pod.meta.annotations.get(INITIAL_CHECK) == "false"
     if not is_due or skips or pod.running or claim_terminating(state, pod.member) or node_outage(state, pod.member):

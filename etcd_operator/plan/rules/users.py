@@ -43,7 +43,7 @@ def next_auth_record(observed: Observation) -> AuthRecord:
 
 
 def sync_users(state: ClusterState) -> Plan | None:
-    """Make etcd's users those of `spec.auth` and the EtcdUsers. Nothing is decided from a read that failed."""
+    """Make etcd's users match `spec.auth` and the EtcdUsers. Nothing is decided from a read that failed."""
     observed = state.observed
     store, users = observed.auth, observed.users
     if store is None or users is None or isinstance(users, Unknown) or state.membership is None:
