@@ -78,11 +78,11 @@ __all__ = [
 class Observation:
     """One cluster at one moment. Objects are keyed by name. `unowned` objects have its name but don't belong to it.
 
-    `nodes` are those of its Pods and claims, `Unknown` if the operator may not read nodes. `classes` maps
+    `nodes` are the nodes of its Pods and claims, `Unknown` if the operator may not read nodes. `classes` maps
     StorageClasses of claims that are too small to whether they allow expansion. `other_nodes` are a sample of other
     nodes, read only if the loss of one node or zone would cost the quorum. `backups` are read only if the spec
     configures backups. `store` is the EtcdBackupStore from which the cluster is restored; None if it isn't needed.
-    `backup_store` is that of `spec.backup`; None if there is none.
+    `backup_store` is the store in `spec.backup`; None if there is none.
 
     `restores` are the cluster's EtcdRestores, oldest first. `kept_claims` have data of earlier or replaced clusters,
     and `volume_pods` inspect or mark volumes. `kept_cas` are copies of client CAs, also of earlier clusters. During a

@@ -91,7 +91,7 @@ class BackupJob:
     that the store still has for the cluster (agent_api/name_set.py); None if not reported. `error` is the last error,
     or what keeps the Pod from starting. `ended` is whether there will be no more reports, `succeeded` whether the Job
     has succeeded, and `timed_out` whether Kubernetes ended it at its deadline. `pod_ends_by` is when a Pod that is
-    being deleted must have ended. `audit` is what it has found in the store, and `existing_path` the backup that has
+    being deleted must have stopped. `audit` is what it has found in the store, and `existing_path` the backup that has
     its name already.
     """
 
@@ -117,7 +117,7 @@ class BackupObservation:
     """One EtcdBackup at one moment, with what it depends on; None for what doesn't exist.
 
     `cluster_spec` is the original spec of the cluster. `running` are other EtcdBackups of the cluster whose Jobs run,
-    and `siblings` all its EtcdBackups. They are read only if there is no Job, or if it has ended.
+    and `siblings` all its EtcdBackups. They are read only if there is no Job, or if the Job has finished.
     """
 
     backup: Backup
@@ -147,11 +147,11 @@ class RestoreRequest:
 class RestorePod:
     """A Pod that does a part of a restore (resources/restore_pod.py, resources/volume_pod.py).
 
-    `spec_hash` is a hash of its original spec, and `reports` has the result of each container that has ended. `ended`
+    `spec_hash` is a hash of its original spec, and `reports` has the result of each container that has exited. `ended`
     is when the last one did, None while there is more to do. `succeeded` is whether all have succeeded, and `problem`
     is what keeps the Pod from running. `downloaded` is the progress of the download in steps of 10 percent, None if
-    unknown, and `ip` where to ask for it. `ends_by` is when a Pod that is being deleted must have ended, and `node` is
-    where it runs. `failed_container` is the container that exited with `error`, if one did.
+    unknown, and `ip` where to ask for it. `ends_by` is when a Pod that is being deleted must have stopped, and `node`
+    is where it runs. `failed_container` is the container that exited with `error`, if one did.
     """
 
     meta: Meta

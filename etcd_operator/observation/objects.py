@@ -134,7 +134,7 @@ class Budget:
 class UnownedObject:
     """An object with the cluster's label or name that doesn't belong to it.
 
-    It is another user's, or that of a deleted cluster with the same name. `cluster_uid` is the UID in its label, or
+    It belongs to someone else, or to a deleted cluster with the same name. `cluster_uid` is the UID in its label, or
     empty. `data_since` is set for a claim that has kept the data of such a cluster: when it was created.
     """
 

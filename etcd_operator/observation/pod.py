@@ -48,9 +48,9 @@ class Cause(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """Why a Pod or a claim has a problem. The message is that of Kubernetes.
+    """Why a Pod or a claim has a problem. The message comes from Kubernetes.
 
-    `revision` is that of a database which the start check has found too old. `differs` is whether etcd has exited
+    `revision` is the database's revision if the start check found it too old. `differs` is whether etcd has exited
     because a peer has other data.
     """
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class User:
-    """An EtcdUser. `password` is that of `spec.passwordSecretName`, or why it can't be used."""
+    """An EtcdUser. `password` is the password from `spec.passwordSecretName`, or why it can't be used."""
 
     meta: Meta
     generation: int

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Backup, Cluster
 
 FRESH = timedelta(seconds=30)
-"""How long the cache is valid: for the store, and for the backups if all have ended."""
+"""How long the cache is valid: for the store, and for the backups if all have finished."""
 
 
 @dataclass(slots=True)
@@ -78,6 +78,6 @@ class Backups:
 
 
 async def backups_of(kube: Kube, namespace: str, name: str, uid: str) -> tuple[Backup, ...]:
-    """Read the EtcdBackups of the cluster with this `uid`, and not those of earlier clusters with its name."""
+    """Read the EtcdBackups of the cluster with this `uid`, ignoring earlier clusters with the same name."""
     bodies = await kube.list(Kind.BACKUP, namespace, fields=f"spec.clusterName={name}")
     return tuple(parse.backup(body) for body in bodies if parse.cluster_uid(body) in {"", uid})

@@ -123,7 +123,7 @@ async def _ask(etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: b
         return view
     # The member may only have been catching up. Once it has returned the list, it has applied every committed write.
     again = await _or_error(etcd.status(endpoint, within=DEADLINE))
-    if isinstance(again, EtcdError):  # the member list may be that of an earlier time, too
+    if isinstance(again, EtcdError):  # the member list may be outdated, too
         return replace(view, agreed=_or_unknown(again))
     return replace(view, status=again, behind_at=again.revision if again.revision < at_least else None)
 

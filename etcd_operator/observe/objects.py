@@ -1,4 +1,4 @@
-"""Sorts the objects with a cluster's label into its own, those of earlier clusters, and those of others."""
+"""Groups the objects that have a cluster's label by owner: this cluster, an earlier cluster, or someone else."""
 
 from __future__ import annotations
 

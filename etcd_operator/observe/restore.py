@@ -80,7 +80,7 @@ def parse_restore_pod(body: Json) -> RestorePod:
 
 
 def _ends(own: Mapping[str, Json]) -> dict[str, Json]:
-    """Return how containers have ended. The etcd that replays a copy is restarted, and is killed in the end."""
+    """Return how containers exited. The etcd that replays a copy is restarted, and is killed in the end."""
     over = {name: each["state"]["terminated"] for name, each in own.items() if "terminated" in each.get("state", {})}
     over.pop(REPLAY, None)
     replay = own.get(REPLAY, {})

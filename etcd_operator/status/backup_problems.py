@@ -72,7 +72,7 @@ def unchecked_store(backups: Sequence[Backup]) -> Iterator[tuple[Reason, str]]:
 
 
 def earlier_backups(observed: Observation, backups: Sequence[Backup]) -> str:
-    """Return what the store has of earlier clusters, and the ways out."""
+    """Describe the backups of earlier clusters in the store, and the user's options."""
     check, settings = last_check(backups), observed.cluster.spec.backup
     more = check.earlier_count - len(check.earlier)
     found = "; ".join((*map(_described, check.earlier), *([f"and {more} more"] if more > 0 else [])))

@@ -18,7 +18,7 @@ ALMOST_FULL = 80
 
 
 def low_memory(observed: Observation) -> str | None:
-    """Return a warning if a full database doesn't fit into the limit of the spec, or into that of a Pod."""
+    """Return a warning if a full database doesn't fit into the memory limit of the spec or of a Pod."""
     return memory_warning(observed.cluster.spec) or _low_memory_of_pods(observed)
 
 

@@ -58,7 +58,7 @@ def _of_ca(ca: Authority) -> Json:
 
 
 def _rotation(observed: Observation, cas: Authorities) -> Json | None:
-    """Return the rotation of the client CA, which is the one that users confirm, or else that of the peer CA."""
+    """Return the client CA's rotation, which users have to confirm, or else the peer CA's rotation."""
     client = cas.intact.get(ca_names(observed).get(CLIENT, ""))
     ca = next((each for each in (client, *cas.intact.values()) if each is not None and each.rotation), None)
     if ca is None or ca.rotation is None:

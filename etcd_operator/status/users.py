@@ -66,7 +66,7 @@ def _last_known(observed: Observation, entry: Json) -> Json:
 
 
 def _user(observed: Observation, store: AuthStore, user: User, *, waits: bool) -> Json:
-    """Return how far an EtcdUser is. Its own controller turns that into its status."""
+    """Return an EtcdUser's progress. The EtcdUser's own controller derives its status from the result."""
     name, saved, role = user.meta.name, saved_credentials(observed, user), role_of(user.meta.name)
     entry: Json = {"name": name, "uid": user.meta.uid, "generation": user.generation}
     is_taken = role in store.roles and any(is_foreign(store, each, role) for each in saved.usernames)

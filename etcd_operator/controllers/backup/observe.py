@@ -48,7 +48,7 @@ _TOO_LONG = "it took longer than backup.timeout allows"
 async def observe_backup(kube: Kube, *, namespace: str, name: str, now: datetime) -> BackupObservation:
     """Read the EtcdBackup `name`. Raises NotFound if it is gone, and another KubeError if something can't be read.
 
-    If it has ended, nothing else is read.
+    If it has finished, nothing else is read.
     """
     body = await kube.get(Kind.BACKUP, namespace, name)
     backup, spec = parse.backup(body), BackupSpec.parse(body["spec"])
@@ -130,9 +130,9 @@ def _owners(jobs: Iterable[Json]) -> Iterator[str]:
 
 
 def parse_job(job: Json, pods: Sequence[Json]) -> BackupJob:
-    """Return what a Job's containers have reported, those of the newest Pod last.
+    """Return what a Job's containers have reported, with the newest Pod's reports last.
 
-    The Job has ended when its last container has, even if an injected container continues.
+    The Job counts as finished once its own last container has exited, even if an injected container keeps running.
     """
     end, reports, errors, ended = _end(job), dict[str, Json](), dict[str, str](), False
     unrestorable: RestoreTest | None = None
@@ -191,7 +191,7 @@ def _crashes(container: Json) -> RestoreTest | None:
 
 
 def _ends_by(job_uid: str, pods: Iterable[Json]) -> Iterator[datetime]:
-    """Yield when Pods of this Job that are being deleted must have ended."""
+    """Yield the deadline by which each terminating Pod of this Job must have stopped."""
     for pod in pods:
         until, phase = pod["metadata"].get("deletionTimestamp"), pod["status"].get("phase")
         if until is not None and phase not in {"Succeeded", "Failed"} and _owner(pod) == job_uid:

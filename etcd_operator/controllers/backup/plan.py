@@ -34,7 +34,7 @@ Something may be deleting every Pod.
 """
 
 POD_ENDS_WITHIN = timedelta(seconds=10)
-"""How long after its deadline a Pod has ended, unless its node is unreachable."""
+"""How long a Pod may take to stop after its deadline, unless its node is unreachable."""
 
 DEFRAGMENTS_WITHIN = timedelta(minutes=30)
 """How long backups wait for a member that is being defragmented. Its node may be lost."""
@@ -46,7 +46,7 @@ LOST = "its Pod was deleted before the operator could read the result"
 class BackupPlan:
     """The phase of a backup with a message for users, and the next steps.
 
-    `has_result` is whether the Job has ended with a backup. The backup is complete only when the Job is deleted,
+    `has_result` is whether the Job finished with a backup. The backup is complete only when the Job is deleted,
     because a Pod that an injected container keeps running would block the next backup.
     """
 
@@ -60,7 +60,7 @@ class BackupPlan:
 def plan_backup(observed: BackupObservation, *, agent: OperatorImage) -> BackupPlan:
     """Return what to do for the EtcdBackup in `observed`. `agent` is the operator's own image.
 
-    An EtcdBackup that has ended is never started again.
+    A finished EtcdBackup is never started again.
     """
     if observed.backup.phase is not None and observed.backup.finished:
         return BackupPlan(observed.backup.phase, requeue_after=inf)
@@ -182,7 +182,7 @@ def _running(observed: BackupObservation, job: BackupJob, agent: OperatorImage) 
 def _why_interrupted(observed: BackupObservation, job: BackupJob) -> str:
     """Return why the Job must make way for a later one; empty if it may go on."""
     if job.pod_ends_by is not None and observed.at - job.pod_ends_by > POD_ENDS_WITHIN:
-        # Kubernetes starts no other Pod before this one has ended, which a lost node never reports.
+        # Kubernetes starts no other Pod until this Pod has terminated, which a lost node never reports.
         return "its node is lost; another Job continues"
     current = () if observed.cluster is None else recorded_emergencies(observed.cluster.record)
     # The snapshot of a cluster that a restore has stopped is still right.

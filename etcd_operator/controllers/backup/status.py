@@ -44,7 +44,7 @@ _LASTING = frozenset(
 
 
 def build_backup_status(observed: BackupObservation, plan: BackupPlan, blocked: tuple[Blocker, ...]) -> Json:
-    """Return the new status. A backup that has ended keeps its status."""
+    """Return the new status. A finished backup keeps its status."""
     if observed.backup.finished:
         return observed.status
     message = blocked[0].message if blocked else plan.message

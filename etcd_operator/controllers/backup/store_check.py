@@ -19,7 +19,7 @@ _NAMED = 3
 
 
 def store_check(observed: BackupObservation, job: BackupJob) -> Json | None:
-    """Return the field for a Job that has ended; None for a Job of an earlier operator."""
+    """Return the field for a finished Job; None for a Job of an earlier operator."""
     audit = job.audit
     if RETENTION not in job.meta.annotations:
         return None

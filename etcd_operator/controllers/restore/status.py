@@ -1,4 +1,4 @@
-"""The status of an EtcdRestore, from that of its EtcdCluster."""
+"""Derives an EtcdRestore's status from its EtcdCluster's status."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ def _blockers(cluster: Cluster) -> list[Json]:
 
 
 def _holds_up(blocker: Json, run: InPlace, new: MembershipRecord) -> bool:
-    """Return whether the blocker concerns the restore. In Preparing, the old cluster may have blockers of its own."""
+    """Return whether the blocker affects the restore. In Preparing, the old cluster may have blockers of its own."""
     action: str = blocker["action"]
     if blocker["reason"] == BlockReason.ON_HOLD:  # it waits for the restore, or for the old cluster
         return False
@@ -144,7 +144,7 @@ def _obstacle(observed: RestoreObservation, cluster: Cluster) -> tuple[str, str]
             "update its role to that of its release"
         )
         return message, str(BlockReason.REJECTED_BY_KUBERNETES)
-    if endpoints.isdisjoint(cluster.record.voters):  # those of the old members may still be listed
+    if endpoints.isdisjoint(cluster.record.voters):  # the old members' endpoints may still be listed
         return f"clients can't connect yet: Service {cluster.meta.name} has no ready endpoint", ""
     return "", ""
 
