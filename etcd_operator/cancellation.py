@@ -54,7 +54,7 @@ async def deadline(seconds: float) -> AsyncIterator[None]:
 
 
 async def stop(tasks: Collection[asyncio.Task[Any]]) -> None:
-    """Cancel the tasks until all have ended, and discard their results. See `finish` for a cancelled caller."""
+    """Cancel the tasks until all have finished, and discard their results. See `finish` for a cancelled caller."""
     await _outlast(tasks, cancel=True)
 
 
@@ -77,6 +77,6 @@ async def _outlast(tasks: Collection[asyncio.Task[Any]], *, cancel: bool) -> Non
             cancelled = True
     for task in tasks:
         if not task.cancelled():
-            task.exception()  # or asyncio logs that nobody has retrieved it
+            task.exception()  # or asyncio logs that it was never retrieved
     if cancelled:
         raise asyncio.CancelledError

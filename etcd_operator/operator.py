@@ -73,7 +73,7 @@ async def run(settings: Settings) -> None:
     identity = f"{os.environ.get('POD_NAME', os.uname().nodename)}_{secrets.token_hex(4)}"
     async with AsyncExitStack() as shutdown, connect(on_call=metrics.on_call) as kube:
         lease = LeaseThread(
-            # A renewal that takes longer is useless.
+            # A renewal that takes longer would come too late.
             connect=lambda: connect(on_call=metrics.on_call, write_timeout=READ_TIMEOUT),
             make=lambda kube: Leadership(
                 kube, namespace=settings.lease_namespace, name=settings.lease_name, identity=identity, lease_data=ever
@@ -98,7 +98,7 @@ async def run(settings: Settings) -> None:
                 failed = leading.exception() if leading.done() else None
                 await stop([leading])
                 await _release(lease)
-        # kopf waits for all newer tasks, including those of open HTTP connections, so they must have ended.
+        # kopf waits for all newer tasks, even the tasks of open HTTP connections, so they must finish first.
         stop_watching.set()
         signalled.cancel()
         await watches

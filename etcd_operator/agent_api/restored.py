@@ -44,7 +44,7 @@ _LOCAL_CAUSES = re.compile(
 
 
 def may_be_damage(exit_code: int, output: str) -> bool:
-    """Return whether the data can be why `etcdutl` or `etcd` has ended, and not the machine or a wrong program."""
+    """Return whether bad data could have made `etcdutl` or `etcd` exit, rather than the machine or a wrong program."""
     lines = (line for line in output.splitlines() if not _ROUTINE.search(line))
     return 0 < exit_code < _KILLED and not any(map(_LOCAL_CAUSES.search, lines))
 

@@ -20,7 +20,7 @@ _PERIODS = {"hourly": "%Y-%m-%d %H", "daily": "%Y-%m-%d", "weekly": "%G-%V", "mo
 def covered(
     counts: Mapping[str, int], backups: Sequence[tuple[datetime, T]], good: Sequence[tuple[datetime, T]]
 ) -> set[T]:
-    """Return those of `backups`, oldest first with times in UTC, that stay.
+    """Return the backups to keep. `backups` must be sorted oldest first, with times in UTC.
 
     One that isn't among the `good` ones only stays if its period has no other.
     """

@@ -141,7 +141,7 @@ class IfMissing(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class VolumeSource:
-    """The volumes of the cluster with this ID as the source of a restore: the best one, or that of `claim_name`."""
+    """A restore source: the volumes of the cluster with this ID. `claim_name` overrides the choice of volume."""
 
     cluster_id: int
     claim_name: str | None = None
@@ -151,7 +151,7 @@ class VolumeSource:
 class RestoreSettings:
     """What a new cluster starts with: `spec.bootstrap.restore`, or with `in_place` the source of an EtcdRestore.
 
-    `path` is a path in the EtcdBackupStore; None means that of the backups of a cluster with this name and namespace.
+    `path` is a path in the EtcdBackupStore; None selects the backups of a cluster with this name and namespace.
     The download is stored in a temporary volume of `storage_class_name`, or on the node's disk if that is None. With
     `volumes` there is no store.
     """

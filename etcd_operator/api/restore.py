@@ -30,7 +30,7 @@ FINAL_PHASES = frozenset({InPlacePhase.COMPLETE, InPlacePhase.REJECTED})
 
 @dataclass(frozen=True, slots=True)
 class RestoreSpec:
-    """The spec of an EtcdRestore. `cluster_id` is that of the cluster to replace."""
+    """The spec of an EtcdRestore. `cluster_id` identifies the cluster to replace."""
 
     cluster_name: str
     cluster_id: int

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Sizing:
-    """Sizes in bytes. The defaults are those of a cluster that an earlier release has created.
+    """Sizes in bytes. The defaults apply to clusters that an earlier release created.
 
     `log_reserve` is the part of each volume that the automatic quota leaves to the log. `memory_limit` is the limit
     that Kubernetes gave the first Pods although the spec had none. Both are fixed once clients can connect, because a

@@ -73,10 +73,10 @@ class MemberList:
 class Status:
     """A member's own status, obtained without asking the others.
 
-    `leader_id` is 0 if the member knows no leader. `version` is that of the server. `db_size` is the size on disk in
-    bytes, and `db_size_in_use` that without free pages. `errors` are etcd's messages: active alarms and "etcdserver: no
-    leader". `storage_version` is the lowest version that can open the data, such as "3.6.0", and `downgrade_to` the
-    version for which etcd is preparing the data. Both are empty if unknown, as always with 3.5.
+    `leader_id` is 0 if the member knows no leader. `version` is the server's version. `db_size` is the size on disk in
+    bytes, and `db_size_in_use` is the size without free pages. `errors` are etcd's messages: active alarms and
+    "etcdserver: no leader". `storage_version` is the lowest version that can open the data, such as "3.6.0", and
+    `downgrade_to` the version for which etcd is preparing the data. Both are empty if unknown, as always with 3.5.
     """
 
     cluster_id: int
@@ -186,7 +186,7 @@ class EtcdClient(Protocol):
         ...
 
     async def disarm_alarms(self, at: Endpoint, *, only: str | None = None, within: float) -> None:
-        """Clear all alarms, or `only` one kind, also those of members that no longer exist. etcd may raise it again."""
+        """Clear all alarms, or `only` one kind, even for members that no longer exist. etcd may raise them again."""
         ...
 
     async def compact(self, at: Endpoint, revision: int, *, within: float) -> None:
@@ -210,7 +210,7 @@ class EtcdClient(Protocol):
         ...
 
     async def users_and_roles(self, at: Endpoint, *, within: float) -> tuple[tuple[str, ...], tuple[str, ...]]:
-        """Return the names of all users, and those of all roles."""
+        """Return all user names and all role names."""
         ...
 
     async def roles_of(self, at: Endpoint, user: str, *, within: float) -> frozenset[str]:

@@ -1,6 +1,6 @@
 """Reads etcd's database file out of bbolt's pages. It needs only the standard library, for the start check.
 
-The layout is that of bbolt's format version 2 (internal/common/page.go and meta.go of go.etcd.io/bbolt); the buckets
+The layout follows bbolt's format version 2 (internal/common/page.go and meta.go of go.etcd.io/bbolt); the buckets
 are etcd's (server/storage/schema).
 """
 
@@ -36,7 +36,7 @@ _COMPACTIONS = (b"finishedCompactRev", b"scheduledCompactRev")
 MALFORMED = (struct.error, IndexError, RecursionError, UnicodeDecodeError)
 
 LARGEST_INDEX = 32 * 1024 * 1024
-"""The most bytes that are read of one bucket, such as that of the users."""
+"""The maximum number of bytes to read from one bucket, such as the users bucket."""
 
 DEEPEST = 64  # levels of branch pages; 8 GiB have about 5
 _LONGEST_KEY = 1024
@@ -200,7 +200,7 @@ def read_meta(start: bytes) -> tuple[int, int]:
 
 
 def newest_meta(file: BinaryIO) -> int:
-    """The offset of the valid meta page with the last transaction. bbolt writes the first two pages in turns."""
+    """The offset of the valid meta page with the last transaction. bbolt alternates between the first two pages."""
     valid: dict[int, int] = {}
     for offset in (0, *_PAGE_SIZES):
         file.seek(offset)

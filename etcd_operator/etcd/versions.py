@@ -24,7 +24,7 @@ class Flags:
     """The arguments whose names depend on the minor version.
 
     `skip_peer_client_san` disables the check of a peer's address against its certificate, which fails behind a
-    ClusterIP (etcd-behavior.md#tls-and-dns). `corruption_checks` compare a member's data with that of its peers before
+    ClusterIP (etcd-behavior.md#tls-and-dns). `corruption_checks` compare a member's data with its peers' data before
     it serves clients, and at each compaction.
     """
 
@@ -235,7 +235,7 @@ FLAG_NAMES = {
 """Settings whose flag has another name, or doesn't exist, in some minor versions.
 
 Tested with 3.5.35, 3.6.16 and 3.7.3. `--help` of 3.5 doesn't show experimental-snapshot-catchup-entries. The sources of
-3.6.0 and 3.7.0 have the same flags. Those of 3.5.11 lack three: stop-grpc-service-on-defrag and
+3.6.0 and 3.7.0 have the same flags. 3.5.11 lacks three flags: stop-grpc-service-on-defrag and
 snapshot-catchup-entries were added in 3.5.14, and compaction-sleep-interval in 3.5.16, long before the first release
 that may run without spec.allowUnsafeVersion. The validation rules in crds/etcdcluster.yaml use the same data, which is
 tested.

@@ -59,7 +59,7 @@ def spec(stored: Json) -> Json:
     """Return the spec with the values of deprecated fields under today's names.
 
     The API server has filled in defaults under both names, and they look like a user's choice. So the value that isn't
-    the default wins. Raises ValueError if the CRD is that of format 1, which would drop what the operator saves.
+    the default wins. Raises ValueError if the installed CRD is for format 1, which would drop what the operator saves.
     """
     if "onDelete" in stored["storage"] and "whenDeleted" not in stored["storage"]:
         raise ValueError(f"the CRD of EtcdCluster is older than the operator: {_UPGRADE_CRD}")

@@ -106,7 +106,7 @@ def _outdated(observed: Observation, role: str, ca: Authority) -> str | None:
 def confirmation_ends_at(ca: Authority) -> datetime | None:
     """Return when the rotation goes on without confirmation; None without a rotation.
 
-    A user's new CA may expire first. It already signs the operator's certificate, and its successor has to wait.
+    A user's new CA may expire first. It already signs the operator's certificate, and the next CA has to wait.
     """
     end = ca.old_expires_at
     if end is None or ca.rotation is None:
@@ -118,7 +118,7 @@ def confirmation_ends_at(ca: Authority) -> datetime | None:
 
 
 def awaits_confirmation(observed: Observation, cas: Authorities) -> bool:
-    """Return whether the rotation of the client CA waits for a user. That of the peer CA needs none."""
+    """Return whether the rotation of the client CA waits for a user. A rotation of the peer CA never does."""
     ca = cas.usable.get(ca_names(observed).get(CLIENT, ""))
     if ca is None or ca.stage is not RotationStage.WAITING:
         return False

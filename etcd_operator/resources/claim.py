@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from etcd_operator.resources.names import Identity
 
 REQUESTED_STORAGE = f"{GROUP}/requested-storage"
-"""The annotation with the size and StorageClass from the spec. An admission webhook may change those of the claim."""
+"""The annotation with the size and StorageClass from the spec. A webhook may change the claim's own fields."""
 
 
 def requested_storage(storage: Storage) -> str:

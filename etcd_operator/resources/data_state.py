@@ -52,7 +52,7 @@ ONLY_IF_NAMED = BY_HASH | {DataState.UNVERIFIED, DataState.SUPERSEDED}
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The state of a volume. For a volume that is outdated or may be newer, `revision` is that of the old data."""
+    """The state of a volume. For a volume that is outdated or may be newer, `revision` is the old data's revision."""
 
     state: DataState
     revision: int = 0

@@ -122,7 +122,7 @@ def user_labels(identity: Identity, user: str) -> dict[str, str]:
 
 
 def is_replaced(cluster_uid: str) -> bool:
-    """Return whether this value of the label is `UID.clusterID`: that of a claim whose cluster a restore replaced."""
+    """Return whether this label value is `UID.clusterID`, which marks a claim of a cluster that a restore replaced."""
     return "." in cluster_uid
 
 

@@ -72,7 +72,7 @@ def member_pod(
     """Return the Pod of `member`, without the label `serving`.
 
     It uses the claim of the same name. `leaving` are members that will be removed soon. The Pod may share a node with
-    them. `trust` is that of the member's Secret.
+    them. `trust` comes from the member's Secret.
     """
     body = _body(identity, spec, member, start, start_check)
     add_trust(body, trust)

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json, PodSettings
 
 USER = 65532
-"""The default user and group of every container: those of the operator's image."""
+"""The default user and group of every container, the same as in the operator's image."""
 
 _IDS = {"runAsUser": USER, "runAsGroup": USER, "fsGroup": USER}
 

@@ -19,7 +19,7 @@ DEFRAGMENT_AT_START = f"{GROUP}/defragment-at-start"
 """The megabytes of free space from which etcd defragments when it starts. 0 is never."""
 
 INITIAL_CHECK = f"{GROUP}/initial-check"
-"""Whether etcd compares its data with that of its peers when it starts. That pauses their writes."""
+"""Whether etcd compares its data with its peers' data when it starts. That pauses their writes."""
 
 _THRESHOLD = "bootstrap-defrag-threshold-megabytes"
 _OPTIONS = {DEFRAGMENT_AT_START: ("DEFRAGMENT_AT_START", "0"), INITIAL_CHECK: ("INITIAL_CHECK", "true")}

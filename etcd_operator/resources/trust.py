@@ -1,4 +1,4 @@
-"""Tells which CAs a member's etcd has read when it started. It never reads them again.
+"""Determines which CAs a member's etcd read when it started. It never reads them again.
 
 When the CAs change, the member's Secret gets an empty key that names their generation, and the next Pod mounts it. A
 kubelet with an older version of the Secret can't start that Pod, so its etcd never starts with the old CAs.
@@ -37,7 +37,7 @@ def generation_key(ca: str) -> str:
 
 
 def marker(ca: str, generation: int) -> str:
-    """Return the key that a member's Secret has once its bundle is that of this generation, or a later one."""
+    """Return the key that a member's Secret has once its bundle has reached this generation."""
     return f"{ca}-trust-{generation}"
 
 

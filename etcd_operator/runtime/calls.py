@@ -59,12 +59,12 @@ class Calls(Generic[Key, Result]):
         return (key for key, call in self._running.items() if now - call.since >= REPORTED_AFTER)
 
     async def wait(self, keys: Collection[Key] | None = None, *, within: float | None) -> None:
-        """Wait until the calls with these keys, or all calls, have ended, but no longer than `within` seconds."""
+        """Wait until the calls with these keys, or all calls, have finished, but no longer than `within` seconds."""
         if tasks := [self._running[key].task for key in (self._running if keys is None else keys)]:
             await asyncio.wait(tasks, timeout=within)
 
     def ended(self) -> list[Result]:
-        """Remove the calls that have ended and return their results. Raises the exception of a call that failed."""
+        """Remove the finished calls and return their results. Raises the exception of a call that failed."""
         ended = {key: call.task for key, call in self._running.items() if call.task.done()}
         for key in ended:
             del self._running[key]

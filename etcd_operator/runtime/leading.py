@@ -26,7 +26,7 @@ log = structlog.get_logger()
 
 
 async def lead(lease: LeaseThread, workers: Collection[Workers], metrics: Metrics) -> None:
-    """Compete for the Lease until cancelled, and run the workers while it is held. They have ended when this ends.
+    """Compete for the Lease until cancelled, and run the workers while it is held. They stop before this returns.
 
     Raises the exception that ended the leader election or one of `workers`.
     """

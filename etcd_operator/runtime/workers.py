@@ -102,7 +102,7 @@ class Workers:
         self._metrics = metrics
         self._retain_only = retain_only
         self._workers: dict[tuple[str, str], _Worker] = {}
-        self._tasks: set[asyncio.Task[None]] = set()  # also those of workers that are closing
+        self._tasks: set[asyncio.Task[None]] = set()  # includes workers that are closing
         self._slots = Slots[Key]() if slots is None else slots
         self._leading = False
 
@@ -125,7 +125,7 @@ class Workers:
             self._slots.hurry((self._kind, namespace, name))
 
     async def lead(self) -> None:
-        """Run the workers until cancelled. All of them have ended when this returns."""
+        """Run the workers until cancelled. All of them have stopped when this returns."""
         self._leading = True
         try:
             while True:

@@ -43,7 +43,7 @@ class ExitCode(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The result of the check, with a message for users. `revision` is that of a database that is too old."""
+    """The result of the check, with a message for users. `revision` is set if the database is too old."""
 
     code: ExitCode
     message: str

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 def database_bytes(path: Path) -> int:
-    """Return the size of the database's pages as the quota counts it, or that of the file if it has no meta page.
+    """Return the size of the database's pages as the quota counts it, or the file size if there is no meta page.
 
     The file is larger, because bbolt extends it in advance.
     """

@@ -1,4 +1,4 @@
-"""Makes a restored data directory that of a member. Runs last in the Pod that restores a backup.
+"""Turns a restored data directory into a member's data directory. Runs last in the Pod that restores a backup.
 
 `etcdutl` writes a log before it has finished, and etcd would start on an incomplete directory, without parts of the
 data. So it is created next to the member's own, and moved there by renaming it, which is atomic. The links without
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 RESTORED_PREFIX = "restore-"
-"""The beginning of the names of directories in which `etcdutl` works. An interrupted one is useless."""
+"""The name prefix of `etcdutl`'s working directories. The directory of an interrupted run can't be used."""
 
 _RESTORED_RECORDS = 6
 """The records that `etcdutl` writes to the log: checksum, member, empty snapshot, entry, HardState and snapshot."""
@@ -65,7 +65,7 @@ def _is_unused(home: Path) -> bool:
         return False
     offset = 0
     for _ in range(_RESTORED_RECORDS):
-        # Seven bytes have the size of a record, and the eighth that of its padding.
+        # Seven bytes hold the size of a record, and the eighth holds the size of its padding.
         size = int.from_bytes(content[offset : offset + 7], "little")
         if not size:
             return False
