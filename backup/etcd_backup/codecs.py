@@ -25,15 +25,15 @@ if TYPE_CHECKING:
     from etcd_backup.pipeline import Pipe
 
 # Level 3 costs a quarter of the speed; zstd's own threads gain nothing beside the other steps.
-_OPTIONS: dict[int, int] = {zstd.CompressionParameter.compression_level: 1, zstd.CompressionParameter.checksum_flag: 1}
+OPTIONS: dict[int, int] = {zstd.CompressionParameter.compression_level: 1, zstd.CompressionParameter.checksum_flag: 1}
 
 _TRAILING = "the stored object continues after the end of the snapshot"
-_WRONG_IDENTITY = "No matching keys found"
+WRONG_IDENTITY = "No matching keys found"
 
 
 def compress(source: Pipe[bytes], sink: Pipe[bytes]) -> None:
     """Compress a stream."""
-    compressor, blocks = zstd.ZstdCompressor(options=_OPTIONS), Blocks(sink)
+    compressor, blocks = zstd.ZstdCompressor(options=OPTIONS), Blocks(sink)
     for block in source:
         blocks.write(compressor.compress(block))
     blocks.write(compressor.flush())
@@ -86,7 +86,7 @@ def decrypt(source: Pipe[bytes], sink: Pipe[bytes], identities: Sequence[Any], r
     except (pyrage.DecryptError, OSError) as error:
         if failure := reader.failure or blocks.failure:
             raise failure from error
-        if str(error) == _WRONG_IDENTITY and not _public_keys(identities) & set(recipients):
+        if str(error) == WRONG_IDENTITY and not _public_keys(identities) & set(recipients):
             raise InputError(
                 "the backup is encrypted for other keys",
                 "name the right file with --identity",

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
-from typing import ClassVar
+from dataclasses import asdict
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from etcd_operator.agent_api.errors import ErrorCode, ErrorReason
+
+if TYPE_CHECKING:
+    from etcd_operator.agent_api.stream import Reachable
 
 
 class BackupError(Exception):
@@ -20,7 +24,7 @@ class BackupError(Exception):
         super().__init__(f"{cause}: {remedy}" if remedy else cause)
         self.cause, self.remedy, self.code = cause, remedy, code
 
-    def to_json(self) -> dict[str, str]:
+    def to_json(self) -> dict[str, Any]:
         """Return the error for programs. With a `code`, they can replace the remedy, which names options."""
         coded = {} if self.code is None else {"code": self.code, "cause": self.cause}
         return {"reason": self.reason, "message": str(self), **coded}
@@ -93,6 +97,22 @@ class UntestedError(BackupError):
 
     exit_code = 9
     reason = ErrorReason.UNTESTED
+
+
+class UnreachableError(BackupError):
+    """The stream doesn't reach the target. `nearest` are the path, revision and time of some that it reaches."""
+
+    exit_code = 10
+    reason = ErrorReason.TARGET_UNREACHABLE
+
+    def __init__(self, cause: str, nearest: tuple[Reachable, ...] = ()) -> None:
+        choices = ", or ".join(f"revision {each.revision} at {each.time} from {each.path}" for each in nearest)
+        super().__init__(f"{cause}. The nearest that can be restored: {choices}" if nearest else cause)
+        self.nearest = nearest
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the error with the nearest targets."""
+        return {**super().to_json(), "nearest": [asdict(each) for each in self.nearest]}
 
 
 class LocalError(BackupError):

@@ -14,6 +14,7 @@ class ErrorReason(StrEnum):
     REFUSED = "Refused"
     LOCAL_FAILURE = "LocalFailure"
     UNTESTED = "Untested"
+    TARGET_UNREACHABLE = "TargetUnreachable"
 
 
 class ErrorCode(StrEnum):

@@ -8,20 +8,16 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from datetime import datetime
 from typing import TYPE_CHECKING, Any, Self, TypeVar
 
-from etcd_operator.agent_api.untrusted import printable
+from etcd_operator.agent_api.fields import LONGEST_LIST, field_at, matching_at, texts_at, time_at
+from etcd_operator.agent_api.stream import Target
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 T = TypeVar("T")
 
-_LONGEST_TEXT = 2000
-_LONGEST_LIST = 16
-_LARGEST_NUMBER = 2**62  # Kubernetes has 63 bits, and a restore adds to the revision
-_TIME = re.compile(r"[12][0-9]{3}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{1,9})?(Z|[+-][0-9]{2}:[0-9]{2})")
 _VERSION = re.compile(r"([0-9]{1,4}\.[0-9]{1,4}\.[0-9]{1,4}([-+][0-9A-Za-z.+-]{1,64})?)?")
 _ID = re.compile(r"[0-9a-f]{0,16}")
 
@@ -51,8 +47,8 @@ class Failure:
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the report of any command."""
-        optional = (_field(document, f"error.{name}", str, "") for name in ("reason", "code", "cause", "path"))
-        return cls(_field(document, "error.message", str), *optional)
+        optional = (field_at(document, f"error.{name}", str, "") for name in ("reason", "code", "cause", "path"))
+        return cls(field_at(document, "error.message", str), *optional)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,18 +73,18 @@ class SavedBackup:
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the report of `save`."""
-        manifest = _field(document, "manifest", dict)
+        manifest = field_at(document, "manifest", dict)
         return cls(
-            path="/".join(_field(manifest, name, str) for name in ("cluster", "clusterUID", "name")),
-            created_at=_time(manifest, "createdAt"),
-            seconds=_field(manifest, "durationSeconds", int | float),
-            size=_field(manifest, "snapshot.sizeBytes", int),
-            stored_size=_field(manifest, "data.sizeBytes", int),
-            revision=_field(manifest, "snapshot.revision", int),
-            etcd_version=_matching(manifest, "etcd.version", _VERSION),
-            cluster_id=_matching(manifest, "etcd.clusterID", _ID, ""),
-            agreeing=_texts(manifest, "comparison.agreeing") if "comparison" in manifest else None,
-            differing=_texts(manifest, "comparison.differing"),
+            path="/".join(field_at(manifest, name, str) for name in ("cluster", "clusterUID", "name")),
+            created_at=time_at(manifest, "createdAt"),
+            seconds=field_at(manifest, "durationSeconds", int | float),
+            size=field_at(manifest, "snapshot.sizeBytes", int),
+            stored_size=field_at(manifest, "data.sizeBytes", int),
+            revision=field_at(manifest, "snapshot.revision", int),
+            etcd_version=matching_at(manifest, "etcd.version", _VERSION),
+            cluster_id=matching_at(manifest, "etcd.clusterID", _ID, ""),
+            agreeing=texts_at(manifest, "comparison.agreeing") if "comparison" in manifest else None,
+            differing=texts_at(manifest, "comparison.differing"),
         )
 
 
@@ -105,19 +101,19 @@ class RestoreTest:
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the report of `check` or `save`."""
-        test = _field(document, "restoreTest", dict)
+        test = field_at(document, "restoreTest", dict)
         return cls(
-            passed=_field(test, "passed", bool),
-            message=_field(test, "message", str, ""),
-            tested_at=_time(test, "testedAt") if test.get("testedAt") else "",
-            seconds=_field(test, "restoreSeconds", int | float, 0),
-            keys=_field(test, "keys", int, 0),
+            passed=field_at(test, "passed", bool),
+            message=field_at(test, "message", str, ""),
+            tested_at=time_at(test, "testedAt") if test.get("testedAt") else "",
+            seconds=field_at(test, "restoreSeconds", int | float, 0),
+            keys=field_at(test, "keys", int, 0),
         )
 
 
 def kept_backups(document: Any) -> str:
     """Parse the report of `prune`: the names of the backups that remain, as a set of name_set.py."""
-    return str(_field(document, "kept", str))
+    return str(field_at(document, "kept", str))
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,9 +129,9 @@ class EarlierCluster:
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse an entry of `audit.earlier`."""
-        uid, name = (_field(document, each, str) for each in ("clusterUID", "name"))
-        numbers = (_field(document, each, int) if each in document else None for each in ("revision", "keys"))
-        return cls(uid, name, _time(document, "createdAt") if "createdAt" in document else None, *numbers)
+        uid, name = (field_at(document, each, str) for each in ("clusterUID", "name"))
+        numbers = (field_at(document, each, int) if each in document else None for each in ("revision", "keys"))
+        return cls(uid, name, time_at(document, "createdAt") if "createdAt" in document else None, *numbers)
 
 
 @dataclass(frozen=True, slots=True)
@@ -159,18 +155,18 @@ class Audit:
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the report of `prune --audit`."""
-        audit = _field(document, "audit", dict)
+        audit = field_at(document, "audit", dict)
         return cls(
-            problem=_field(audit, "problem", str),
-            earlier=tuple(map(EarlierCluster.parse, _field(audit, "earlier", list)[:_LONGEST_LIST])),
-            earlier_count=_field(audit, "earlierCount", int),
-            lost=_texts(audit, "lost"),
-            lost_count=_field(audit, "lostCount", int),
-            verified_at=_time(audit, "verifiedCreatedAt") if audit.get("verifiedCreatedAt") else "",
-            other_keys=_field(audit, "otherKeys", int),
-            warnings=_texts(document, "warnings"),
-            expiring=_field(document, "expiring", int, 0),
-            unneeded=_field(document, "unneeded", str, "") or None,
+            problem=field_at(audit, "problem", str),
+            earlier=tuple(map(EarlierCluster.parse, field_at(audit, "earlier", list)[:LONGEST_LIST])),
+            earlier_count=field_at(audit, "earlierCount", int),
+            lost=texts_at(audit, "lost"),
+            lost_count=field_at(audit, "lostCount", int),
+            verified_at=time_at(audit, "verifiedCreatedAt") if audit.get("verifiedCreatedAt") else "",
+            other_keys=field_at(audit, "otherKeys", int),
+            warnings=texts_at(document, "warnings"),
+            expiring=field_at(document, "expiring", int, 0),
+            unneeded=field_at(document, "unneeded", str, "") or None,
         )
 
 
@@ -179,6 +175,7 @@ class FoundBackup:
     """The backup that a path means. If `problem` says why it can't be restored, only `path` is known.
 
     `etcd_version` is empty for a snapshot file of etcd 3.5. `skipped` are newer backups that can't be restored.
+    With a `target`, the backup is the base to which the change stream is applied.
     """
 
     path: str
@@ -190,23 +187,25 @@ class FoundBackup:
     encrypted: bool = False
     skipped: tuple[str, ...] = ()
     cluster_id: str = ""
+    target: Target | None = None
 
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the report of `describe`."""
-        path, state = _field(document, "path", str), _field(document, "state", str)
+        path, state = field_at(document, "path", str), field_at(document, "state", str)
         if state not in {"Verified", "Untested"}:
-            problem = _field(document, "problem", str, "") or _field(document, "restoreTest.message", str, "")
+            problem = field_at(document, "problem", str, "") or field_at(document, "restoreTest.message", str, "")
             return cls(path, problem or f"its state is {state}")
         return cls(
             path=path,
-            created_at=_time(document, "manifest.createdAt"),
-            size=_field(document, "manifest.snapshot.sizeBytes", int),
-            revision=_field(document, "manifest.snapshot.revision", int),
-            etcd_version=_matching(document, "manifest.etcd.version", _VERSION),
-            encrypted=_field(document, "manifest.data.file", str, "").endswith(".age"),
-            skipped=_texts(document, "skipped"),
-            cluster_id=_matching(document, "manifest.etcd.clusterID", _ID, ""),
+            created_at=time_at(document, "manifest.createdAt"),
+            size=field_at(document, "manifest.snapshot.sizeBytes", int),
+            revision=field_at(document, "manifest.snapshot.revision", int),
+            etcd_version=matching_at(document, "manifest.etcd.version", _VERSION),
+            encrypted=field_at(document, "manifest.data.file", str, "").endswith(".age"),
+            skipped=texts_at(document, "skipped"),
+            target=Target.parse(document) if "targetRevision" in document else None,
+            cluster_id=matching_at(document, "manifest.etcd.clusterID", _ID, ""),
         )
 
 
@@ -230,14 +229,14 @@ class VolumeLog:
     def parse(cls, document: Any) -> Self:
         """Parse the report of `inspect`."""
         return cls(
-            cluster_id=int(_matching(document, "clusterID", _ID), 16),
-            term=_field(document, "term", int),
-            index=_field(document, "index", int),
-            revision=_field(document, "revision", int),
-            database_bytes=_field(document, "databaseBytes", int),
-            data_bytes=_field(document, "dataBytes", int),
-            modified_at=_time(document, "modifiedAt"),
-            removed=_field(document, "removed", bool, default=False),
+            cluster_id=int(matching_at(document, "clusterID", _ID), 16),
+            term=field_at(document, "term", int),
+            index=field_at(document, "index", int),
+            revision=field_at(document, "revision", int),
+            database_bytes=field_at(document, "databaseBytes", int),
+            data_bytes=field_at(document, "dataBytes", int),
+            modified_at=time_at(document, "modifiedAt"),
+            removed=field_at(document, "removed", bool, default=False),
         )
 
 
@@ -250,16 +249,18 @@ class Snapshot:
     authentication: bool = False
     users: str = ""
     storage_version: str = ""
+    target: Target | None = None
 
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the report of `fetch` or `save-copy`."""
         return cls(
-            revision=_field(document, "revision", int),
-            alarms=_texts(document, "alarms"),
-            authentication=_field(document, "authentication", bool, default=False),
-            users=_field(document, "users", str, ""),
-            storage_version=_matching(document, "storageVersion", _VERSION, ""),
+            revision=field_at(document, "revision", int),
+            alarms=texts_at(document, "alarms"),
+            authentication=field_at(document, "authentication", bool, default=False),
+            users=field_at(document, "users", str, ""),
+            storage_version=matching_at(document, "storageVersion", _VERSION, ""),
+            target=Target.parse(document) if "targetRevision" in document else None,
         )
 
 
@@ -277,8 +278,8 @@ class Published:
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the report of `etcd_operator.startcheck.publish`."""
-        earlier = _field(document, "earlier", bool, default=False)
-        return cls(_field(document, "databaseBytes", int), earlier, _field(document, "used", bool, earlier))
+        earlier = field_at(document, "earlier", bool, default=False)
+        return cls(field_at(document, "databaseBytes", int), earlier, field_at(document, "used", bool, earlier))
 
 
 @dataclass(frozen=True, slots=True)
@@ -290,33 +291,3 @@ class RestoreReports:
     published: Published | None = None
     failure: Failure | None = None
     log: VolumeLog | None = None
-
-
-def _field(document: Any, path: str, kind: Any, default: Any = None) -> Any:
-    """Return the field at `path`, such as "a.b", or `default` if it is missing. Raises TypeError if it isn't `kind`."""
-    value = document
-    for name in path.split("."):
-        value = value.get(name) if isinstance(value, dict) else None
-    value = default if value is None else value
-    if not isinstance(value, kind) or isinstance(value, bool) != (kind is bool):
-        raise TypeError(path)
-    if isinstance(value, int | float) and not 0 <= value <= _LARGEST_NUMBER:
-        raise ValueError(path)
-    return printable(value, _LONGEST_TEXT) if isinstance(value, str) else value
-
-
-def _texts(document: Any, path: str) -> tuple[str, ...]:
-    return tuple(printable(str(each), _LONGEST_TEXT) for each in _field(document, path, list, [])[:_LONGEST_LIST])
-
-
-def _matching(document: Any, path: str, pattern: re.Pattern[str], default: str | None = None) -> str:
-    text: str = _field(document, path, str, default)
-    if not pattern.fullmatch(text):
-        raise ValueError(path)
-    return text
-
-
-def _time(document: Any, path: str) -> str:
-    text = _matching(document, path, _TIME)
-    datetime.fromisoformat(text)
-    return text

@@ -61,7 +61,9 @@ class Console(AbstractContextManager["Console"]):
         failure = _expected(error)
         if failure is not None:
             self.note(f"Error: {failure}")
-            self._document["error"] = {name: _safe(text) for name, text in failure.to_json().items()}
+            self._document["error"] = {
+                name: _safe(value) if isinstance(value, str) else value for name, value in failure.to_json().items()
+            }
         try:
             if self._document:
                 self._show_document()

@@ -12,6 +12,9 @@ RESTORE_TEST = "restore-test.json"
 EXPIRED = "expired"
 """Marks a backup that no policy needs any more. It is deleted later, because a restore may have begun."""
 
+STREAMS = "_streams"
+"""The folder of change streams, beside those of the clusters. No cluster can have this name."""
+
 _SEGMENT = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
 _SNAPSHOT = re.compile(r"snapshot-[0-9a-f]+\.db\.zst(\.age)?")
 _UID_AND_NAME = 2

@@ -74,6 +74,22 @@ class Comparison:
 
 
 @dataclass(frozen=True, slots=True)
+class Link:
+    """Ties a backup to the change stream, which had reached `revision` on `timeline` before the snapshot was taken.
+
+    `users` changes whenever etcd's users or roles do.
+    """
+
+    timeline: str
+    revision: int
+    users: str
+
+    def to_json(self) -> dict[str, Any]:
+        """The link as a JSON object."""
+        return {"timeline": self.timeline, "revision": self.revision, "users": self.users}
+
+
+@dataclass(frozen=True, slots=True)
 class Manifest:
     """Describes one complete backup. A backup exists if and only if its manifest does.
 
@@ -82,7 +98,7 @@ class Manifest:
     cluster's lineage: UIDs of earlier clusters of that name, and the backup from which it was restored. `request_id` is
     that of the request for which it was saved, and `context` is whatever the caller wants to keep with it.
     `replaces_cluster_ids` are etcd's IDs of the clusters whose place this one has taken in a restore.
-    `comparison` is None if the source was the only endpoint.
+    `comparison` is None if the source was the only endpoint, and `link` if the cluster had no change stream.
     """
 
     path: BackupPath
@@ -100,6 +116,7 @@ class Manifest:
     context: Mapping[str, Any] = field(default_factory=dict)
     replaces_cluster_ids: tuple[str, ...] = ()
     comparison: Comparison | None = None
+    link: Link | None = None
 
     def to_json(self) -> dict[str, Any]:
         """The manifest as a JSON object."""
@@ -128,6 +145,7 @@ class Manifest:
                 "version": self.source.version,
             },
             **({} if self.comparison is None else {"comparison": self.comparison.to_json()}),
+            **({} if self.link is None else {"stream": self.link.to_json()}),
             "recipients": list(self.recipients),
             "retention": {"pinned": self.pinned, "expiresAt": self.expires and write_time(self.expires)},
             "lineage": {
@@ -180,7 +198,7 @@ def read_manifest(content: bytes, path: BackupPath) -> Manifest:
 
     Raises DamagedError if it isn't valid, or if it describes another backup because objects were moved or exchanged.
     """
-    document = _Reader.parse(content, f"the manifest of {path}")
+    document = Reader.parse(content, f"the manifest of {path}")
     snapshot, data, etcd = (document.child(name) for name in ("snapshot", "data", "etcd"))
     retention, lineage = document.child("retention"), document.child("lineage")
     found = BackupPath(document.get("cluster", str), document.get("clusterUID", str), document.get("name", str))
@@ -193,6 +211,7 @@ def read_manifest(content: bytes, path: BackupPath) -> Manifest:
         raise etcd.invalid("version")
     expires = retention.optional("expiresAt", str)
     compared = document.child("comparison") if "comparison" in document.fields else None
+    link = document.child("stream") if "stream" in document.fields else None
     return Manifest(
         path=path,
         created=document.time("createdAt"),
@@ -215,12 +234,15 @@ def read_manifest(content: bytes, path: BackupPath) -> Manifest:
         comparison=None
         if compared is None
         else Comparison(compared.strings("agreeing"), compared.strings("differing")),
+        link=None
+        if link is None
+        else Link(link.get("timeline", str), link.get("revision", int), link.get("users", str)),
     )
 
 
 def read_restore_test(content: bytes, path: BackupPath) -> RestoreTest:
     """Parse the restore test found at `path`; raises DamagedError if it isn't one."""
-    document = _Reader.parse(content, f"the restore test of {path}")
+    document = Reader.parse(content, f"the restore test of {path}")
     return RestoreTest(
         sha256=document.get("sha256", str),
         passed=document.get("passed", bool),
@@ -244,14 +266,15 @@ def _is_in_range(value: object) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class _Reader:
+class Reader:
     """Typed access to a JSON object; every error names the document and the field."""
 
     fields: Mapping[str, Any]
     what: str
 
     @classmethod
-    def parse(cls, content: bytes, what: str) -> _Reader:
+    def parse(cls, content: bytes, what: str) -> Reader:
+        """Parse a file; raises DamagedError unless it is an object of this format."""
         try:
             fields = load_json(content, LIMITS)
         except ValueError as error:
@@ -272,24 +295,29 @@ class _Reader:
         raise self.invalid(name)
 
     def invalid(self, name: str) -> DamagedError:
+        """The error for a wrong field."""
         return DamagedError(f"{self.what} has no valid {name!r}")
 
     def seconds(self, name: str) -> float:
+        """A duration."""
         if (value := float(self.get(name, int, float))) > _LONGEST_DURATION:
             raise self.invalid(name)
         return value
 
     def optional(self, name: str, kind: type[_T]) -> _T | None:
+        """A field that may be missing."""
         value: _T | None = None if self.fields.get(name) is None else self.get(name, kind)
         return value
 
     def strings(self, name: str) -> tuple[str, ...]:
+        """A list of texts."""
         values = self.get(name, list)
         if all(isinstance(value, str) and _is_in_range(value) for value in values):
             return tuple(values)
         raise self.invalid(name)
 
     def time(self, name: str) -> datetime:
+        """A time in the form of `write_time`."""
         text = self.get(name, str)
         try:
             found = datetime.strptime(text, "%Y-%m-%dT%H:%M:%SZ").replace(tzinfo=UTC)
@@ -299,5 +327,6 @@ class _Reader:
             raise self.invalid(name)
         return found
 
-    def child(self, name: str) -> _Reader:
-        return _Reader(self.get(name, dict), self.what)
+    def child(self, name: str) -> Reader:
+        """A nested object."""
+        return Reader(self.get(name, dict), self.what)

@@ -32,6 +32,7 @@ from botocore.parsers import ResponseParserError
 from urllib3.exceptions import HTTPError
 
 from etcd_backup.errors import DamagedError, StoreError
+from etcd_backup.formats.layout import STREAMS
 from etcd_backup.formats.manifest import LIMITS, YEARS
 from etcd_backup.pipeline import BLOCK
 from etcd_backup.store.body import Body, mark_as_sent
@@ -74,10 +75,14 @@ class StoredObject:
 
 @dataclass(frozen=True, slots=True)
 class Listing:
-    """All objects below a path, complete, and the date that the store gave its answer."""
+    """All objects below a path, complete, and the date that the store gave its answer.
+
+    `streams` are the folders of change streams, whose objects are left out.
+    """
 
     objects: tuple[StoredObject, ...]
     date: str | None
+    streams: tuple[str, ...] = ()
 
     @property
     def time(self) -> datetime:
@@ -87,6 +92,13 @@ class Listing:
         except (ValueError, OverflowError):
             raise StoreError("the store's response has no valid Date, so the age of its objects is unknown") from None
         return found if found.tzinfo else found.replace(tzinfo=UTC)
+
+
+@dataclass(frozen=True, slots=True)
+class _Page:
+    objects: list[StoredObject]
+    date: str | None
+    is_last: bool
 
 
 class Store:
@@ -104,14 +116,37 @@ class Store:
         self._client.meta.events.register("before-send.s3.UploadPart", mark_as_sent)
 
     def list(self, path: str = "") -> Listing:
-        """All objects below `path`. Raises StoreError if the listing may be incomplete."""
+        """All objects below `path`, except change streams. Raises StoreError if the listing may be incomplete."""
         return self._list(f"{path}/" if path else "")
 
+    def scan(self, path: str, *, after: str = "") -> Iterator[StoredObject]:
+        """Yield the objects below `path` whose key comes after `after`, in order, a page at a time."""
+        for page in self._pages(f"{path}/", after):
+            yield from page.objects
+
     def _list(self, start: str) -> Listing:
-        """All objects whose key begins with `start`."""
-        prefix = self._key(start)
+        """All objects whose key begins with `start`. Of a folder of change streams, at most one page is read."""
         found: list[StoredObject] = []
-        token: dict[str, str] = {}
+        streams: dict[str, None] = {}
+        pages = self._pages(start, "")
+        for _ in range(_MOST_PAGES):
+            page, folder = next(pages), None
+            for item in page.objects:
+                if (folder := _streams_folder(item.key, start)) is None:
+                    found.append(item)
+                else:
+                    streams[folder] = None
+            if len(found) > _MOST_OBJECTS:
+                break
+            if page.is_last:
+                return Listing(tuple(found), page.date, tuple(streams))
+            if folder is not None:
+                pages = self._pages(start, f"{folder}/~")  # no name of a cluster begins with a later character
+        raise self._too_many()
+
+    def _pages(self, start: str, after: str) -> Iterator[_Page]:
+        prefix = self._key(start)
+        token: dict[str, str] = {"StartAfter": self._key(after)} if after else {}
         for _ in range(_MOST_PAGES):
             page = self._ask("list_objects_v2", Prefix=prefix, **token)
             if "Name" not in page:  # another kind of answer, which botocore reads as an empty listing
@@ -126,11 +161,10 @@ class Store:
             skip = len(self._key(""))
             if not all(item.get("Key", "").startswith(prefix) and "Key" in item for item in contents):
                 raise self._malformed("a listing has keys outside of its prefix")
-            found += [self._object(item["Key"][skip:], item.get("Size"), item.get("LastModified")) for item in contents]
-            if len(found) > _MOST_OBJECTS:
-                break
+            found = [self._object(item["Key"][skip:], item.get("Size"), item.get("LastModified")) for item in contents]
+            yield _Page(found, page["ResponseMetadata"]["HTTPHeaders"].get("date"), not page.get("IsTruncated"))
             if not page.get("IsTruncated"):
-                return Listing(tuple(found), page["ResponseMetadata"]["HTTPHeaders"].get("date"))
+                return
             following = {"ContinuationToken": page.get("NextContinuationToken", "")}
             if following in ({"ContinuationToken": ""}, token):
                 raise StoreError(f"{self.location} gave an incomplete listing: its next page can't be asked for")
@@ -401,6 +435,13 @@ class Store:
 
     def _is_last(self, attempt: int) -> bool:
         return attempt == _ATTEMPTS or time.monotonic() > self._deadline
+
+
+def _streams_folder(key: str, start: str) -> str | None:
+    """The folder of change streams that has `key`, unless the listing of `start` is within that folder."""
+    above, found, _ = f"/{key}".partition(f"/{STREAMS}/")
+    folder = f"{above}/{STREAMS}"[1:]
+    return folder if found and not start.startswith(f"{folder}/") else None
 
 
 def _is_time(value: object) -> TypeGuard[datetime]:

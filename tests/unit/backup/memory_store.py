@@ -35,7 +35,11 @@ class MemoryStore:
     def list(self, path=""):
         """See `Store`."""
         found = (self.stat(key) for key in sorted(self.objects) if key.startswith(f"{path}/" if path else ""))
-        return Listing(tuple(found), format_datetime(self.now))
+        return Listing(tuple(each for each in found if "_streams/" not in each.key), format_datetime(self.now))
+
+    def scan(self, path, *, after=""):
+        """See `Store`."""
+        return [self.stat(key) for key in sorted(self.objects) if key.startswith(f"{path}/") and key > after]
 
     def stat(self, key):
         """See `Store`."""
