@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import sys
+from contextlib import suppress
 
 import click
 
@@ -15,11 +16,22 @@ from kubectl_etcd.terminal import complain
 _ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT)
 
 
+class _Signalled(BaseException):
+    """Unwinds the command, which stops its processes and removes its files. The argument is the signal."""
+
+
 def main() -> None:
     """Run the command that `sys.argv` names."""
     for number in _ENDING:
         signal.signal(number, _end)
-    sys.exit(run(sys.argv[1:]))
+    try:
+        code = run(sys.argv[1:])
+    except _Signalled as ending:
+        # A normal exit joins the pool's threads, and hangs if the signal interrupted the start of one.
+        with suppress(OSError):
+            sys.stdout.flush()
+        os._exit(128 + ending.args[0])
+    sys.exit(code)
 
 
 def run(arguments: list[str]) -> int:
@@ -32,11 +44,14 @@ def run(arguments: list[str]) -> int:
     except PluginError as error:
         complain(str(error))
     except click.Abort:
-        complain("no answer, so nothing was changed")
+        complain("the prompt wasn't answered, so nothing was changed")
     except Exception as error:
         if os.environ.get("KUBECTL_ETCD_DEBUG"):
             raise
-        complain(f"unexpected {type(error).__name__}: {error}\nPlease report it. KUBECTL_ETCD_DEBUG=1 shows the place.")
+        complain(
+            f"unexpected {type(error).__name__}: {error}\nPlease report this bug. Set KUBECTL_ETCD_DEBUG=1 to see the "
+            "traceback."
+        )
     return 1
 
 
@@ -44,7 +59,7 @@ def _end(number: int, _frame: object) -> None:
     """End with the exit code of a signal, after kubectl's processes have been stopped."""
     for each in _ENDING:  # a second Ctrl-C would interrupt the removal of a key
         signal.signal(each, signal.SIG_IGN)
-    sys.exit(128 + number)
+    raise _Signalled(number)
 
 
 if __name__ == "__main__":

@@ -33,7 +33,7 @@ _GROUPS = {
 _SKEW_THAT_MATTERS = timedelta(seconds=2)
 
 POOL = ThreadPoolExecutor(max_workers=32)
-"""Sends requests concurrently. It is never shut down: after Ctrl-C, stopping the proxy ends the requests in flight."""
+"""Sends requests concurrently. Tasks must not wait for other tasks."""
 
 
 class Kube:
@@ -122,7 +122,7 @@ class Kube:
                 response = connection.getresponse()
                 answer = response.read()
         except TimeoutError:
-            raise ApiError(f"no answer{'' if within else ' from the API server'} within {timeout:g}s") from None
+            raise ApiError(f"no response{'' if within else ' from the API server'} within {timeout:g}s") from None
         except (OSError, HTTPException) as error:
             raise ApiError(f"the connection to kubectl proxy failed: {error}") from None
         if within is None:
@@ -140,7 +140,9 @@ def _json(answer: bytes) -> Json:
     try:
         return dict(json.loads(answer))
     except (ValueError, TypeError):
-        raise ApiError("the server's answer is cut off or not JSON: check the address in your kubeconfig") from None
+        raise ApiError(
+            "the server's response is truncated or isn't JSON. Check the server address in your kubeconfig"
+        ) from None
 
 
 def _error(code: int, answer: bytes, resource: str, action: str) -> ApiError:
@@ -150,15 +152,18 @@ def _error(code: int, answer: bytes, resource: str, action: str) -> ApiError:
         status = {}
     message = str(status.get("message") or answer.decode(errors="replace").strip()[:300])
     if code == HTTPStatus.FORBIDDEN and " cannot " in message:
-        return ForbiddenError(f"you lack the permission to {action}", code)
+        return ForbiddenError(f"you don't have permission to {action}", code)
     if code == HTTPStatus.UNAUTHORIZED:
-        return ApiError("the API server doesn't accept your credentials: log in again", code)
+        return ApiError("the API server rejected your credentials. Log in again", code)
     if code == HTTPStatus.UNPROCESSABLE_ENTITY and status.get("reason") == "Invalid":
         return ApiError(message, code)  # it names the object and the field
     if code == HTTPStatus.NOT_FOUND and status.get("details", {}).get("name"):
         return NotFoundError(message, code)
     if code == HTTPStatus.NOT_FOUND and resource.startswith("etcd"):
-        return ApiError(f"this Kubernetes doesn't know {resource}: check the context, or install the operator", code)
+        return ApiError(
+            f"this Kubernetes cluster has no resource type {resource}. Check your context, or install the operator",
+            code,
+        )
     return ApiError(message if resource == "pods/proxy" else f"can't {action}: {message or f'HTTP {code}'}", code)
 
 
