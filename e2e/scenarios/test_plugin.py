@@ -134,7 +134,7 @@ def test_a_mistake_is_rolled_back_and_undone_and_a_failing_store_is_named(cluste
 
     orders.becomes("BackupHealthy", "True")
     with store.unreachable():
-        assert "not done after" in plugin.text("backup", "orders", "--name=stuck", "--wait", "--timeout=1s", code=1)
+        assert "timed out after" in plugin.text("backup", "orders", "--name=stuck", "--wait", "--timeout=1s", code=1)
 
         def is_named():
             (stuck,) = [each for each in plugin.json("backups", "orders")["items"] if each["name"] == "stuck"]
@@ -168,7 +168,7 @@ def test_a_lost_quorum_is_explained_and_restored_from_the_last_volume(orders, pl
 
     printed = plugin.on_terminal("restore", "orders", "--from-volumes", stdin="orders\n")
     assert "100%" in printed
-    assert "Lost: possibly the last writes" in printed
+    assert "Data loss: possibly the most recent writes" in printed
     assert _get(orders.becomes_healthy(), "last") == "write"
 
 
@@ -187,7 +187,7 @@ def test_without_the_operator_the_status_is_true_and_requests_wait(operator, ord
         assert orders.status()["phase"] == "Running"
         assert list(_reasons(plugin)) == ["OperatorDown", "MemberUnhealthy"]
         for arguments in ("ctl orders -- put a b", "space orders", "what-if orders --replicas=3", "pause orders"):
-            assert "the status may be old" in plugin.run(*arguments.split()).stderr
+            assert "status may be stale" in plugin.run(*arguments.split()).stderr
     orders.becomes_blocked("Paused")
     plugin.run("resume", "orders")
     orders.becomes_healthy()
@@ -215,7 +215,7 @@ def test_a_rotation_waits_for_the_confirmation_and_ends_with_new_cas(orders, plu
     old, listed = cas(), {each["secret"]: each["expiresAt"] for each in plugin.json("certificates", "orders")["items"]}
     assert listed.keys() == {*names, "orders-client", "orders-operator", *orders.members()}
     assert listed["orders-client-ca"] == orders.status()["certificates"]["clientCA"]["expiresAt"]
-    assert "it has no rotation" in plugin.text("rotate-ca", "orders", "--confirm", code=1)
+    assert "no CA rotation is in progress" in plugin.text("rotate-ca", "orders", "--confirm", code=1)
 
     assert "rotate-ca orders --confirm" in plugin.text("rotate-ca", "orders", "--wait")
     assert "stage 3 of 5" in plugin.text("rotate-ca", "orders", code=1)

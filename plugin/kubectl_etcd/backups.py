@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from kubectl_etcd.kube import Json, Kube
 
 _SHARES = {"Saving": 0.2, "Testing": 0.6, "Complete": 1.0}
-_DOING = {"": "the operator hasn't started yet", "Saving": "uploading a snapshot", "Testing": "restoring it as a test"}
+_DOING = {"": "waiting for the operator", "Saving": "uploading a snapshot", "Testing": "running the restore test"}
 """By phase, for a status without a message."""
 
 
@@ -96,9 +96,9 @@ def loss(health: Health, backup: Json, now: datetime) -> str:
     time, revisions = time_of(backup), revisions_lost(health, backup)
     words = f"all writes after {time} ({age(time, now)} ago)"
     if not is_own(health.cluster, backup):
-        return f"all writes to this cluster: the backup is of an earlier one, from {time}"
+        return f"all writes to this cluster, because the backup was taken from an earlier cluster at {time}"
     if backup["status"].get("clusterID") not in {None, health.status.get("clusterID")}:
-        return f"{words}, and all since the last restore"
+        return f"{words}, and all writes since the last restore"
     if revisions is None:
         return words
     return (
@@ -127,10 +127,11 @@ def show(kube: Kube, name: str, output: str | None) -> None:
         table((_row(health.cluster, each, now, usable=each in good) for each in backups), header=header)
         say()
     if good:
-        say("A restore of ", Styled(name_of(good[-1]), BOLD), f" would lose {loss(health, good[-1], now)}.")
+        say("Restoring ", Styled(name_of(good[-1]), BOLD), f" would lose {loss(health, good[-1], now)}.")
     else:
         say(
-            Styled("No EtcdBackup of this cluster can be restored.", BAD), " `etcd-backup list` shows what a store has."
+            Styled("This cluster has no EtcdBackup that can be restored.", BAD),
+            " To list the backups in a store, run `etcd-backup list`.",
         )
     if verdict.get("status") == "False":
         say(Styled(verdict["reason"], WARN), f": {verdict['message']}")
@@ -143,9 +144,9 @@ def _row(cluster: Json, backup: Json, now: datetime, *, usable: bool) -> tuple[P
     phase = status.get("phase", "New")
     note = status.get("restoreTest", {}).get("message", "") if phase == "Complete" else status.get("message", "")
     if not is_own(cluster, backup):
-        note = "of an earlier cluster with this name"
+        note = "from an earlier cluster with this name"
     elif phase == "Complete" and not usable and result != "Failed":
-        note = "the store has lost it"
+        note = "missing from the store"
     return (
         name_of(backup),
         status.get("createdAt", "-"),
@@ -164,7 +165,7 @@ def take(
     """Create an EtcdBackup. `spec` has its optional fields. With `wait`, raise PluginError unless it succeeds."""
     cluster = clusters.find(kube, name)
     if "backup" not in cluster["spec"]:
-        raise PluginError(f"{name} has no store for backups: create an EtcdBackupStore, and set spec.backup.storeName")
+        raise PluginError(f"{name} has no backup store. Create an EtcdBackupStore, and set spec.backup.storeName")
     operator_state.read(kube).warn()
     about = {"name": called} if called else {"generateName": f"{name}-manual-{kube.now():%Y%m%d-%H%M}"[:57] + "-"}
     body = {"apiVersion": API_VERSION, "kind": "EtcdBackup", "metadata": about | {"namespace": namespace_of(cluster)}}
@@ -192,7 +193,7 @@ def progress(backup: Json) -> Progress:
     status = backup.get("status", {})
     phase = status.get("phase", "Waiting")
     if phase == "Failed":
-        raise PluginError(f"the backup has failed: {status.get('message', '')}")
+        raise PluginError(f"the backup failed: {status.get('message', '')}")
     if (test := status.get("restoreTest", {})).get("result") == "Failed":
         raise PluginError(f"the backup was saved, but failed its restore test: {test.get('message', '')}")
     message = status.get("message") or _DOING.get(status.get("phase", ""))

@@ -39,7 +39,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
     if isinstance(secrets, ApiError):
         if not (found := list(_from_status(cluster))):
             raise secrets
-        warn(f"only the CAs are shown, from the status: {secrets}")
+        warn(f"showing only the CAs that the status lists, because the Secrets can't be read: {secrets}")
     else:
         own = (each for each in secrets if label(each, CLUSTER_UID) == cluster["metadata"]["uid"] or label(each, USER))
         found = [entry for each in own if not label(each, KEPT_CA) for entry in in_secret(each)]
@@ -51,11 +51,11 @@ def show(kube: Kube, name: str, output: str | None) -> None:
     if found:
         table((_row(each, kube.now()) for each in found), header=("SECRET", "KEY", "SUBJECT", "EXPIRES", "LEFT"))
     else:
-        say(f"{name} has no certificates: TLS is disabled, or the operator hasn't issued them yet.")
+        say(f"{name} has no certificates. Either TLS is disabled, or the operator hasn't issued them yet.")
     _say_sources_and_problems(cluster)
     if rotation:
         say()
-        say(f"A rotation is in stage {_stage(rotation)} since {rotation['since']}.")
+        say(f"A CA rotation has been in stage {_stage(rotation)} since {rotation['since']}.")
         if rotation.get("needsConfirmation"):
             _ask_to_confirm(kube, cluster)
 
@@ -63,7 +63,10 @@ def show(kube: Kube, name: str, output: str | None) -> None:
 def _say_sources_and_problems(cluster: Json) -> None:
     for each in (_saved(cluster).get(field, {}) for field in ("clientCA", "server")):
         if "source" in each:
-            say(f"Your Secret {each['source']} was copied into these, and expires at {each['expiresAt']}.")
+            say(
+                f"The operator copied your Secret {each['source']} into these Secrets. Its certificate expires at "
+                f"{each['expiresAt']}."
+            )
     for each in cluster.get("status", {}).get("plan", {}).get("blocked", ()):
         if each["reason"] in {"CAUnusable", "TLSSecretUnusable"}:
             say(Styled(each["reason"], BAD), f": {each['message']}")
@@ -112,8 +115,11 @@ def _stage(rotation: Json) -> str:
 
 def _ask_to_confirm(kube: Kube, cluster: Json) -> None:
     command = clusters.typed(kube, cluster, "etcd", "rotate-ca", name_of(cluster), "--confirm")
-    say("Restart the applications that read their Secret only at startup, and update copies of it.")
-    say("The next stage locks out those with the old one. Then: ", Styled(command, BOLD))
+    say("Restart any application that reads its Secret only at startup, and update any copies of the Secret.")
+    say(
+        "The next stage locks out clients that still use the old certificate. When you are ready, run: ",
+        Styled(command, BOLD),
+    )
 
 
 def rotate(kube: Kube, name: str, *, confirm: bool, wait: bool, timeout: float) -> None:
@@ -121,7 +127,7 @@ def rotate(kube: Kube, name: str, *, confirm: bool, wait: bool, timeout: float) 
     cluster = clusters.find(kube, name)
     operator_state.read(kube).warn()
     if cluster["spec"]["replicas"] == 1:
-        warn(f"{name} has one member: while it restarts, clients can't connect, and the status reports no quorum")
+        warn(f"{name} has only one member. While it restarts, clients can't connect and the status reports no quorum")
     request = None if confirm else _start(kube, cluster)
     if confirm:
         _confirm(kube, cluster)
@@ -131,7 +137,7 @@ def rotate(kube: Kube, name: str, *, confirm: bool, wait: bool, timeout: float) 
 
     later = clusters.typed(kube, cluster, "etcd", "certificates", name)
     if not wait:
-        say(f"To see how far it is: {later}")
+        say(f"To check the progress, run: {later}")
         return
     follow(lambda: progress(current(), request), timeout=timeout, later=later)
     if "rotation" in _saved(current()):
@@ -144,15 +150,18 @@ def _start(kube: Kube, cluster: Json) -> str:
     name, saved, tls = name_of(cluster), _saved(cluster), cluster["spec"]["tls"]
     if "rotation" in saved:
         later = clusters.typed(kube, cluster, "etcd", "certificates", name)
-        raise PluginError(f"a rotation of {name} is in stage {_stage(saved['rotation'])}. See: {later}")
+        raise PluginError(
+            f"a CA rotation of {name} is already in stage {_stage(saved['rotation'])}. To check the progress, run: "
+            f"{later}"
+        )
     own = tls.get("clientCASecretName")
     if tls["peer"] != "Mutual" and (own or tls["client"] not in {"Mutual", "Server"}):
-        way = f"to rotate your own, put a new key into Secret {own}" if own else "TLS is disabled"
+        way = f"to rotate your own CA, put a new key into Secret {own}" if own else "TLS is disabled"
         raise PluginError(f"{name} has no generated CA: {way}")
     if own:
         warn(f"only the peer CA rotates. To rotate your own client CA, put a new key into Secret {own}")
     request = annotate(kube, cluster, ROTATE_CA)
-    say(f"rotation of the CAs of {name} requested: each member restarts twice")
+    say(f"CA rotation requested for {name}. Each member will restart twice")
     return request
 
 
@@ -160,8 +169,8 @@ def _confirm(kube: Kube, cluster: Json) -> None:
     rotation = _saved(cluster).get("rotation", {})
     # Any earlier, applications can't have loaded the new certificates.
     if not rotation.get("needsConfirmation"):
-        state = f"its rotation is in stage {_stage(rotation)}" if rotation else "it has no rotation"
-        raise PluginError(f"{name_of(cluster)} doesn't wait for a confirmation: {state}")
+        state = f"its CA rotation is in stage {_stage(rotation)}" if rotation else "no CA rotation is in progress"
+        raise PluginError(f"{name_of(cluster)} isn't waiting for a confirmation: {state}")
     annotate(kube, cluster, RETIRE_CA, rotation["id"])
     say(f"rotation {rotation['id']} confirmed")
 
@@ -172,11 +181,11 @@ def progress(cluster: Json, request: str | None) -> Progress:
     if request is not None and all(saved.get(field, {}).get("request") != request for field in _IN_STATUS):
         blocked = cluster.get("status", {}).get("plan", {}).get("blocked", ())
         held = (each["message"] for each in blocked if each["reason"] == BlockReason.ON_HOLD)
-        return Progress(0, "waiting", f"not begun: {next(held, plan)}")
+        return Progress(0, "waiting", f"not started yet: {next(held, plan)}")
     if (rotation := saved.get("rotation")) is None:
         return Progress(1, "done", "the rotation is complete")
     if request is not None and rotation.get("needsConfirmation"):
-        return Progress(1, "your turn", f"stage {_stage(rotation)}")
+        return Progress(1, "waiting for your confirmation", f"stage {_stage(rotation)}")
     return Progress(
         _STAGES.index(rotation["stage"]) / len(_STAGES), rotation["stage"], f"stage {_stage(rotation)}: {plan}"
     )

@@ -16,9 +16,9 @@ _NEWEST = "(newest)"
 @click.command(cls=Command)
 @options.name
 @click.option("--name", "called", help="The name of the EtcdBackup. Default: NAME-manual-TIME.")
-@click.option("--ttl", metavar="HOURS", help="How long to keep it, such as 720h. Default: until you delete it.")
+@click.option("--ttl", metavar="HOURS", help="How long to keep the backup, such as 720h. Default: until you delete it.")
 @click.option("--no-test", is_flag=True, help="Skip the restore test.")
-@click.option("--wait", is_flag=True, help="Follow it, and fail if it or its test fails.")
+@click.option("--wait", is_flag=True, help="Wait for the backup, and fail if the backup or its restore test fails.")
 @options.timeout
 @options.output
 def backup(
@@ -46,28 +46,35 @@ def backup(
     metavar="[BACKUP]",
     is_flag=False,
     flag_value=_NEWEST,
-    help="An EtcdBackup, or a path in the store. Alone: the newest.",
+    help="Restore this EtcdBackup, or this path in the store. Default: the newest backup.",
 )
-@click.option("--before", metavar="TIME", help="The newest backup before this time, such as 2026-12-17T14:00Z or 2h.")
-@click.option("--from-volumes", is_flag=True, help="The volumes that are left after the loss of the quorum.")
-@click.option("--undo", is_flag=True, help="The volumes from before the last restore.")
+@click.option(
+    "--before",
+    metavar="TIME",
+    help="Restore the newest backup taken before this time, such as 2026-12-17T14:00Z or 2h.",
+)
+@click.option("--from-volumes", is_flag=True, help="Restore from the volumes that survived a loss of quorum.")
+@click.option("--undo", is_flag=True, help="Go back to the volumes from before the last restore.")
 @click.option("--dry-run", is_flag=True, help="Change nothing. With -o yaml, print the EtcdRestore.")
-@click.option("-y", "--yes", is_flag=True, help="Don't ask for the cluster's name.")
-@click.option("--no-wait", is_flag=True, help="Don't follow the restore.")
-@click.option("--store", help="The EtcdBackupStore. Default: that of the backup.")
+@click.option("-y", "--yes", is_flag=True, help="Skip the confirmation prompt.")
+@click.option("--no-wait", is_flag=True, help="Don't wait for the restore to finish.")
+@click.option("--store", help="The EtcdBackupStore to read from. Default: the backup's own store.")
 @click.option("--identity-secret", metavar="SECRET", help="The Secret with the private key of an encrypted backup.")
-@click.option("--skip-hash-check", is_flag=True, help="Accept a file without etcd's hash.")
-@click.option("--claim", help="Use this claim, without comparing the volumes.")
-@click.option("--stopped-node", metavar="NODE", multiple=True, help="An unreachable node that you have switched off.")
-@click.option("--stop-first", is_flag=True, help="Stop the members first, if there is no room beside them.")
+@click.option("--skip-hash-check", is_flag=True, help="Accept a snapshot that has no integrity hash.")
+@click.option("--claim", help="Use this PersistentVolumeClaim instead of comparing the volumes.")
+@click.option("--stopped-node", metavar="NODE", multiple=True, help="An unreachable node that you have powered off.")
+@click.option(
+    "--stop-first", is_flag=True, help="Stop the old members first, if there is no room for a new member next to them."
+)
 @click.option("--accept-corrupt", is_flag=True, help="Restore data for which etcd has raised CORRUPT.")
 @options.timeout
 @options.output
 def restore(name: str, *, output: str | None, **flags: Any) -> None:
-    """Show the options after a disaster, restore, or undo a restore.
+    """List your recovery options, restore a cluster, or undo a restore.
 
-    Without a source, it only lists the options. Otherwise it shows what will be lost, asks for the cluster's name,
-    creates an EtcdRestore and follows it. Ctrl-C only stops following: to cancel, delete the EtcdRestore.
+    Without a source, this command only lists the options. With a source, it shows the expected data loss, asks you to
+    confirm, creates an EtcdRestore and waits for it. Ctrl-C only stops waiting. To cancel the restore, delete the
+    EtcdRestore.
     """
     source_flag = _source_flag(flags)
     kube = connect()
@@ -95,7 +102,7 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
         if output:
             terminal.document(body, output)
         else:
-            terminal.say("Dry run: nothing was changed. Add -o yaml for the EtcdRestore.")
+            terminal.say("Dry run: nothing was changed. Add -o yaml to see the EtcdRestore.")
         return
     kube.create("etcdrestores", body, dry_run=True)  # a missing permission is reported before the question
     if not flags["yes"]:
@@ -127,10 +134,10 @@ def _given(**fields: object) -> dict[str, object]:
 
 @click.command(cls=Command)
 @options.name
-@click.option("--wait", is_flag=True, help="Follow it, and fail if it ends early.")
+@click.option("--wait", is_flag=True, help="Wait for the defragmentation, and fail if it doesn't complete.")
 @options.timeout
 def defragment(name: str, *, wait: bool, timeout: int) -> None:
-    """Give free space back, by restarting members one at a time."""
+    """Reclaim free space by restarting members one at a time."""
     kube = connect()
     from kubectl_etcd import maintenance
 
@@ -140,7 +147,7 @@ def defragment(name: str, *, wait: bool, timeout: int) -> None:
 @click.command(cls=Command)
 @options.name
 def pause(name: str) -> None:
-    """Keep the operator from changing a cluster. etcd keeps running."""
+    """Stop the operator from changing a cluster. etcd keeps running."""
     kube = connect()
     from kubectl_etcd.maintenance import set_paused
 
@@ -165,19 +172,19 @@ class _Ctl(Command):
         try:
             return super().parse_args(ctx, args)
         except (click.NoSuchOption, click.MissingParameter) as error:
-            example = "The arguments of etcdctl come after --, as in: kubectl etcd ctl orders -- get --prefix /a"
+            example = "Put the arguments for etcdctl after --, for example: kubectl etcd ctl orders -- get --prefix /a"
             raise click.UsageError(f"{error.format_message()}\n{example}", ctx) from None
 
 
 @click.command(cls=_Ctl)
 @options.name
 @click.argument("arguments", nargs=-1, required=True, metavar="-- ARGUMENTS")
-@click.option("--member", help="The member to ask. Default: a healthy one.")
+@click.option("--member", help="The member to connect to. Default: any healthy member.")
 @options.local
 def ctl(name: str, arguments: tuple[str, ...], *, member: str | None, local: bool) -> int:
     """Run etcdctl with the right certificates: ctl NAME -- get /a.
 
-    The exit code is that of etcdctl.
+    The command exits with etcdctl's exit code.
     """
     kube = connect()
     from kubectl_etcd import etcdctl, health
@@ -191,13 +198,15 @@ def ctl(name: str, arguments: tuple[str, ...], *, member: str | None, local: boo
 
 @click.command("rotate-ca", cls=Command)
 @options.name
-@click.option("--confirm", is_flag=True, help="Applications have reloaded their Secret: retire the old CAs.")
-@click.option("--wait", is_flag=True, help="Follow it until it ends, or waits for --confirm.")
+@click.option(
+    "--confirm", is_flag=True, help="Confirm that applications have reloaded their Secret, and retire the old CAs."
+)
+@click.option("--wait", is_flag=True, help="Wait until the rotation finishes or needs --confirm.")
 @options.timeout
 def rotate_ca(name: str, *, confirm: bool, wait: bool, timeout: int) -> None:
     """Replace the CAs. With three members or more, clients keep working.
 
-    The rotation waits in the middle, until you confirm that applications have reloaded their Secret.
+    The rotation pauses halfway until you confirm that applications have reloaded their Secret.
     """
     kube = connect()
     from kubectl_etcd.certificates import rotate

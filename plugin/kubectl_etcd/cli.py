@@ -33,15 +33,15 @@ class Commands(click.Group):
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110},
 )
 def app() -> None:
-    """Answers questions about etcd clusters, and backs them up, restores and maintains them.
+    """Inspect, back up, restore and maintain etcd clusters.
 
-    It uses your kubeconfig and your permissions. The options below also work after the command.
+    The plugin uses your kubeconfig and your permissions. The options below also work after the command.
     """
 
 
 @click.command()
 def completion() -> None:
-    """Print the script with which kubectl completes these commands.
+    """Print the shell completion script for these commands.
 
     Save it as an executable named kubectl_complete-etcd in your PATH.
     """

@@ -35,4 +35,4 @@ def nearest(wrong: str, known: Iterable[str]) -> str:
     names = sorted(set(known))
     if close := get_close_matches(wrong, names, n=1) or [name for name in names if name.startswith(wrong)]:
         return f' Did you mean "{close[0]}"?'
-    return f" There are: {', '.join(names[:10])}{', …' if names[10:] else ''}." if names else ""
+    return f" Available: {', '.join(names[:10])}{', …' if names[10:] else ''}." if names else ""

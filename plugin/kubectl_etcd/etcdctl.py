@@ -41,7 +41,9 @@ def choose_member(health: Health, wanted: str | None) -> str:
         return wanted
     running = [member for member in health.voters if not member.stopped]
     if not running:
-        raise PluginError(f"no member of {health.name} runs: `kubectl etcd why {health.name}` says why")
+        raise PluginError(
+            f"no member of {health.name} is running. To find out why, run `kubectl etcd why {health.name}`"
+        )
     return max(
         running,
         key=lambda each: (
@@ -63,9 +65,14 @@ def command(kube: Kube, health: Health, member: str, *, local: bool, stdin: bool
     if local or users_server or authenticates:
         program = shutil.which("etcdctl")
         if program is None:
-            raise PluginError("etcdctl is not in PATH. For this cluster it must run on your machine: install it")
+            raise PluginError(
+                "etcdctl is not in PATH. Install it: for this cluster, etcdctl has to run on your machine"
+            )
         if mode != "Mutual":
-            warn(f"{health.name} needs no client certificate: until this ends, all users of this machine can reach it")
+            warn(
+                f"{health.name} doesn't require a client certificate, so all users of this machine can reach it while "
+                "this command runs"
+            )
         for variable in _SET_BY_FLAGS:  # etcdctl refuses to start if both are set
             os.environ.pop(variable, None)
         files = _operators_files(kube, health) if scheme == "https" else []

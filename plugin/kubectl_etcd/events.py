@@ -57,7 +57,7 @@ def show(kube: Kube, name: str, output: str | None, *, since: str | None, warnin
         )
         table(rows, header=("TIME", "OBJECT", "REASON", "MESSAGE"))
     else:
-        say("Nothing is recorded for that time.", err=True)
+        say("No events found for that period.", err=True)
 
 
 def timeline(kube: Kube, cluster: Json) -> list[Entry]:
@@ -66,7 +66,7 @@ def timeline(kube: Kube, cluster: Json) -> list[Entry]:
     def read(resource: str, how: Callable[[Kube, str, Json], list[Json]]) -> list[Json]:
         found = attempt(lambda: how(kube, resource, cluster))
         if isinstance(found, ApiError):
-            warn(f"{resource} are left out: {found}")
+            warn(f"skipping {resource}: {found}")
             return []
         return found
 
@@ -113,13 +113,15 @@ def _of_cluster(cluster: Json) -> Iterator[Entry]:
     yield Entry(cluster["metadata"]["creationTimestamp"], name, "Created", "the EtcdCluster was created")
     for each in status.get("conditions", ()):
         bad = (each["type"], each["status"]) in _BAD
-        yield Entry(each["lastTransitionTime"], name, f"{each['type']}={each['status']}", each["message"], bad)
+        # The message may have changed many times since the transition.
+        words = f"the condition became {each['status']}" + (f". Current message: {each['message']}" if bad else "")
+        yield Entry(each["lastTransitionTime"], name, f"{each['type']}={each['status']}", words, bad)
     maintenance = status.get("maintenance", {})
     if "finishedAt" in (last := maintenance.get("defragmentation", {})):
         words = last.get("failure") or f"{last.get('freedBytes', 0):,} bytes were freed"
         yield Entry(last["finishedAt"], name, "Defragmentation", words, "failure" in last)
     for time in maintenance.get("noSpaceRepairs", ()):
-        yield Entry(time, name, "NoSpace", "the database was full, and a repair began", warning=True)
+        yield Entry(time, name, "NoSpace", "the database was full, and the operator started a repair", warning=True)
 
 
 def _of_pod(pod: Json) -> Iterator[Entry]:
@@ -136,6 +138,8 @@ def _of_pod(pod: Json) -> Iterator[Entry]:
 def _of_request(body: Json) -> Iterator[Entry]:
     status, name = body.get("status", {}), f"{body['kind']}/{name_of(body)}"
     if time := clusters.condition(body, "Complete").get("lastTransitionTime"):
-        lost = f"; lost: {status['lost']}" if "lost" in status else ""
+        lost = f". Data loss: {status['lost']}" if "lost" in status else ""
         phase = status.get("phase", "")
-        yield Entry(time, name, phase, status.get("message", "") + lost, phase in {"Failed", "Rejected"})
+        # Until the request is complete, its phase and message change without a transition.
+        current = "" if phase == "Complete" else "the request was received. Current message: "
+        yield Entry(time, name, phase, current + status.get("message", "") + lost, phase in {"Failed", "Rejected"})

@@ -39,8 +39,8 @@ _COMMANDS = {
 }
 _EVENTS = ("etcd events NAME",)
 _ALARMS = {
-    "NOSPACE": ("NoSpace", "etcd has raised NOSPACE, and accepts only reads and deletions"),
-    "CORRUPT": ("CorruptAlarm", "etcd has raised CORRUPT: members have different data"),
+    "NOSPACE": ("NoSpace", "etcd has raised the NOSPACE alarm, and accepts only reads and deletes"),
+    "CORRUPT": ("CorruptAlarm", "etcd has raised the CORRUPT alarm: the members have different data"),
 }
 
 
@@ -79,11 +79,17 @@ def _is_over(health: Health, reason: str) -> bool:
 
 def _seen_now(health: Health) -> Iterator[Finding]:
     if health.cluster["spec"].get("paused"):
-        yield _known("Paused", "spec.paused is true: the operator changes nothing", urgent=True)
+        yield _known("Paused", "spec.paused is true, so the operator won't change anything", urgent=True)
     if _should_serve(health) and health.has_quorum is False:
-        yield _known("NoQuorum", f"{health.healthy} of {len(health.voters)} voters are healthy", urgent=True)
+        yield _known(
+            "NoQuorum",
+            f"The cluster has lost its quorum: {health.healthy} of {len(health.voters)} voters are healthy.",
+            urgent=True,
+        )
     if health.phase == "Unknown":
-        yield Finding("Unknown", "nothing current says whether a quorum serves", urgent=True, commands=_POD)
+        yield Finding(
+            "Unknown", "there is no current information on whether the cluster has a quorum", urgent=True, commands=_POD
+        )
     for alarm in health.alarms:
         yield _known(*_ALARMS.get(alarm, ("RejectedByEtcd", f"etcd has raised {alarm}")), urgent=True)
     degraded = condition(health.cluster, "Degraded")

@@ -41,7 +41,7 @@ def follow(read: Callable[[], Progress], *, timeout: float, later: str) -> None:
             except (NotFoundError, ForbiddenError):
                 raise
             except ApiError as error:
-                now = now._replace(message=f"the state is unknown: {error}")
+                now = now._replace(message=f"can't read the current state: {error}")
             seconds = time.monotonic() - began
             if live:
                 erase_line()
@@ -52,7 +52,10 @@ def follow(read: Callable[[], Progress], *, timeout: float, later: str) -> None:
             if now.share >= 1:
                 return
             if timeout and seconds > timeout:
-                raise PluginError(f"not done after {span(timeout)}: {now.message}\nThe request stays. See: {later}")
+                raise PluginError(
+                    f"timed out after {span(timeout)}: {now.message}\nThe request is still active. To check on it, "
+                    f"run: {later}"
+                )
             time.sleep(EVERY)
     finally:
         if live:

@@ -141,7 +141,7 @@ class Health(NamedTuple):
         """Print what limits the answer."""
         self.operator.warn()
         if self.unasked:
-            warn(f"the members couldn't be asked, so their state is from the operator's status: {self.unasked}")
+            warn(f"can't reach the members, so their state comes from the operator's status: {self.unasked}")
 
 
 def read(kube: Kube, name: str) -> Health:
@@ -207,11 +207,11 @@ def _member(cluster: Json, entry: Json, pods: Mapping[str, Json] | None, answer:
     stopped = pods is not None and not _runs(pod)
     reported = "" if entry.get("phase") == "Healthy" else entry.get("message") or entry.get("phase", "Unknown")
     if isinstance(answer, Answer):
-        message = "" if answer.reads else "it confirms no read" if answer.has_leader else "it has no leader"
+        message = "" if answer.reads else "not serving linearizable reads" if answer.has_leader else "has no leader"
     elif stopped:
-        message = reported or ("it has no Pod" if pod is None else "etcd doesn't run in its Pod")
+        message = reported or ("has no Pod" if pod is None else "etcd is not running in its Pod")
     elif answer is not None:
-        message = f"it doesn't respond: {answer}"
+        message = f"not responding: {answer}"
     else:
         message = reported or ("" if pod is None or clusters.is_ready(pod) else "its Pod is not ready")
     said = answer if isinstance(answer, Answer) else None

@@ -55,7 +55,7 @@ class Kubectl(ExitStack):
         try:
             process = subprocess.Popen(["kubectl", *self.flags, *arguments], **streams)  # noqa: S603, S607
         except FileNotFoundError:
-            raise PluginError("kubectl is not in PATH: the plugin sends its requests through it") from None
+            raise PluginError("kubectl is not in PATH. The plugin needs kubectl to send its requests") from None
         except OSError as error:
             raise PluginError(f"can't run kubectl: {error.strerror}") from None
         self.callback(_stop, process)
@@ -66,7 +66,7 @@ class Kubectl(ExitStack):
         with self._lock:
             if not self._serving and not (self._proxy.stdout and self._proxy.stdout.readline()):
                 self._relay.join()
-                raise PluginError("\n".join(self._failure) or "kubectl proxy has ended without a message")
+                raise PluginError("\n".join(self._failure) or "kubectl proxy exited without an error message")
             self._serving = True
         return self._socket
 

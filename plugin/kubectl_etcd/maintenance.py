@@ -27,7 +27,7 @@ def set_paused(kube: Kube, name: str, *, paused: bool) -> None:
     say(f"etcdcluster.etcd-operator.dev/{name} {'paused' if paused else 'resumed'}")
     if paused:
         resume = clusters.typed(kube, cluster, "etcd", "resume", name)
-        say(f"etcd keeps running, but the operator repairs nothing until: {resume}")
+        say(f"etcd keeps running, but the operator won't repair anything until you run: {resume}")
 
 
 def annotate(kube: Kube, cluster: Json, key: str, value: str | None = None) -> str:
@@ -42,7 +42,7 @@ def defragment(kube: Kube, name: str, *, wait: bool, timeout: float) -> None:
     health = healths.read(kube, name)
     health.warn()
     if health.cluster["spec"].get("paused") or health.healthy < len(health.voters) or not health.voters:
-        warn("members only restart while all are healthy and the cluster isn't paused")
+        warn("members are restarted only while all of them are healthy and the cluster isn't paused")
     if len(health.voters) == 1:
         warn("clients can't connect while the only member restarts")
     request = annotate(kube, health.cluster, DEFRAGMENT)
@@ -64,10 +64,13 @@ def defragment(kube: Kube, name: str, *, wait: bool, timeout: float) -> None:
         later=clusters.typed(kube, health.cluster, "etcd", "why", name),
     )
     freed = current()["status"]["maintenance"]["defragmentation"].get("freedBytes", 0)
-    say(Styled("Defragmented.", GOOD), f" {rounded(freed)} were freed on all members together.")
+    say(Styled("Defragmented.", GOOD), f" Freed {rounded(freed)} across all members.")
     # `alarm disarm` clears CORRUPT, too.
     if health.alarms == ["NOSPACE"] and "maintenance" not in health.cluster["spec"]:
-        say("To clear NOSPACE: ", clusters.typed(kube, health.cluster, "etcd", "ctl", name, "--", "alarm", "disarm"))
+        say(
+            "To clear the NOSPACE alarm: ",
+            clusters.typed(kube, health.cluster, "etcd", "ctl", name, "--", "alarm", "disarm"),
+        )
 
 
 def progress(cluster: Json, request: str) -> Progress:
@@ -76,10 +79,10 @@ def progress(cluster: Json, request: str) -> Progress:
     saved, plan = status.get("maintenance", {}), status.get("plan", {})
     # A later request replaces this one, and its round serves both.
     if saved.get("lastRequest") not in {request, cluster["metadata"].get("annotations", {}).get(DEFRAGMENT, request)}:
-        return Progress(0, "waiting", f"not begun: {plan.get('message', 'the operator has not seen the cluster')}")
+        return Progress(0, "waiting", f"not started yet: {plan.get('message', 'waiting for the operator')}")
     last = saved.get("defragmentation", {})
     if "failure" in last:
-        raise PluginError(f"the defragmentation ended early: {last['failure']}")
+        raise PluginError(f"the defragmentation didn't complete: {last['failure']}")
     if "finishedAt" in last:
         return Progress(1, "done", "all members are done")
     total = max(len(status.get("members", ())), 1)

@@ -40,20 +40,27 @@ def read(kube: Kube) -> OperatorState:
     if isinstance(leases, ApiError):
         return _unknown(str(leases))
     if not leases:
-        return _unknown(f"there is no Lease {kube.lease}. If it has another name, set --operator-lease")
+        return _unknown(
+            f"there is no Lease {kube.lease}. If the operator's Lease has a different name, set --operator-lease"
+        )
     held = [_is_held(lease, kube.now()) for lease in leases]
     if all(held):
         return OperatorState(running=True, lease=leases[0])
     if any(held):
-        return _unknown("there are several, and one is down. Name yours with --operator-lease NAMESPACE/NAME")
+        return _unknown(
+            "there are several operators, and at least one is down. Select yours with --operator-lease NAMESPACE/NAME"
+        )
     last = min(leases, key=lambda lease: _silence(lease, kube.now()))
     since = span(_silence(last, kube.now()))
-    message = f"the operator has not run for {since}: the status may be old, and changes wait until it is back"
+    message = (
+        f"the operator has been down for {since}. The status may be stale, and changes won't be applied until the "
+        "operator is back"
+    )
     return OperatorState(running=False, message=message, lease=last)
 
 
 def _unknown(reason: str) -> OperatorState:
-    return OperatorState(None, f"can't tell whether the operator runs, so the status may be old: {reason}")
+    return OperatorState(None, f"can't tell whether the operator is running, so the status may be stale: {reason}")
 
 
 def _leases(kube: Kube) -> list[Json]:

@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 _FLAGS = "kubectl_etcd.flags"
 _PASSED_ON = {
     "kubeconfig": "The kubeconfig file.",
-    "context": "The context of the kubeconfig.",
-    "cluster": "The cluster of the kubeconfig.",
-    "user": "The user of the kubeconfig.",
+    "context": "The kubeconfig context to use.",
+    "cluster": "The kubeconfig cluster to use.",
+    "user": "The kubeconfig user to use.",
     "as": "The user to impersonate.",
     "as-group": "A group to impersonate.",
 }
@@ -40,7 +40,7 @@ def _remember(context: click.Context, option: click.Parameter, values: tuple[str
 def kubectl_options(*, hidden: bool) -> list[click.Parameter]:
     """Return the flags that may come before or after the command."""
     own = {
-        "namespace": "The namespace. Default: that of the context.",
+        "namespace": "The namespace. Default: the namespace of the current context.",
         "request-timeout": "How long to wait for the API server. Default: 60s.",
         "operator-lease": "[NAMESPACE/]NAME of the operator's Lease. Default: $KUBECTL_ETCD_LEASE, or etcd-operator.",
     }
@@ -90,7 +90,7 @@ def _name(_context: click.Context, _argument: click.Parameter, value: str | None
         return None
     name = re.sub(r"^etcd(clusters?)?(\.etcd-operator\.dev)?/", "", value)
     if not re.fullmatch(r"[A-Za-z0-9][\w.-]{0,62}", name, re.ASCII) or not name[-1].isalnum():
-        raise click.BadParameter("write the name of an EtcdCluster, such as orders, and its namespace with -n")
+        raise click.BadParameter("give the name of an EtcdCluster, such as orders. Use -n for its namespace")
     return name
 
 
@@ -115,7 +115,7 @@ def _seconds(_context: click.Context, _option: click.Parameter, value: str) -> i
 
 name = click.argument("name", callback=_name, shell_complete=_names)
 optional_name = click.argument("name", required=False, callback=_name, shell_complete=_names)
-output = click.option("-o", "--output", type=click.Choice(["json", "yaml"]), help="Print for programs.")
+output = click.option("-o", "--output", type=click.Choice(["json", "yaml"]), help="Print machine-readable output.")
 everywhere = click.option("-A", "--all-namespaces", "everywhere", is_flag=True, help="Look in all namespaces.")
 timeout = click.option(
     "--timeout",
@@ -123,6 +123,6 @@ timeout = click.option(
     show_default=True,
     metavar="DURATION",
     callback=_seconds,
-    help="When to stop waiting; 0 for never.",
+    help="How long to wait. 0 means no timeout.",
 )
 local = click.option("--local", is_flag=True, help="Run your own etcdctl through a port-forward, as etcd's user root.")

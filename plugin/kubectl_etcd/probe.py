@@ -52,7 +52,7 @@ def parse(metrics: str | ApiError, read: str | ApiError, health: str | ApiError)
         return metrics
     version = re.search(r'\netcd_server_version\{server_version="([^"]*)"', metrics)
     if version is None:
-        return ApiError("its metrics are not those of a running etcd")
+        return ApiError("its metrics port doesn't report a running etcd")
 
     def gauge(name: str) -> int:
         found = re.search(rf"\netcd_{name} ([0-9.e+]+)\n", metrics)

@@ -11,10 +11,10 @@ from kubectl_etcd.options import Command, connect
 @click.command(cls=Command)
 @options.optional_name
 @options.everywhere
-@click.option("-w", "--watch", is_flag=True, help="Keep showing it.")
+@click.option("-w", "--watch", is_flag=True, help="Keep the output up to date.")
 @options.output
 def status(name: str | None, *, everywhere: bool, watch: bool, output: str | None) -> None:
-    """Is it healthy? Without NAME: which clusters need me?"""  # noqa: D400
+    """Show a cluster's health. Without NAME, list all clusters."""
     if name and everywhere:
         raise click.UsageError("use NAME with -n, or -A without a name")
     kube = connect()
@@ -40,7 +40,7 @@ def status(name: str | None, *, everywhere: bool, watch: bool, output: str | Non
 @options.name
 @options.output
 def why(name: str, output: str | None) -> None:
-    """Say why nothing happens, and what to type now."""
+    """Explain what is wrong, and which commands to run."""
     kube = connect()
     from kubectl_etcd.why import show
 
@@ -49,11 +49,11 @@ def why(name: str, output: str | None) -> None:
 
 @click.command(cls=Command)
 @options.name
-@click.option("--since", metavar="TIME", help="Such as 12h, or 2026-12-17T22:00Z.")
-@click.option("--warnings", is_flag=True, help="Only what went wrong.")
+@click.option("--since", metavar="TIME", help="Only events after this time, such as 12h or 2026-12-17T22:00Z.")
+@click.option("--warnings", is_flag=True, help="Show only warnings.")
 @options.output
 def events(name: str, *, since: str | None, warnings: bool, output: str | None) -> None:
-    """Show what has happened, on one timeline."""
+    """Show a timeline of the cluster's events."""
     kube = connect()
     from kubectl_etcd.events import show
 
@@ -62,12 +62,12 @@ def events(name: str, *, since: str | None, warnings: bool, output: str | None) 
 
 @click.command("what-if", cls=Command)
 @options.optional_name
-@click.option("--drain", metavar="NODE", multiple=True, help="Drain this node. Repeat it for several.")
-@click.option("--lose-node", metavar="NODE", multiple=True, help="This node stops.")
-@click.option("--lose-zone", metavar="ZONE", multiple=True, help="All nodes of this zone stop.")
-@click.option("-f", "--filename", metavar="FILE", help="Apply this manifest; - for standard input.")
-@click.option("--replicas", type=int, help="Set spec.replicas of NAME.")
-@click.option("--version", help="Set spec.version of NAME.")
+@click.option("--drain", metavar="NODE", multiple=True, help="Predict a drain of this node. Can be repeated.")
+@click.option("--lose-node", metavar="NODE", multiple=True, help="Predict the loss of this node.")
+@click.option("--lose-zone", metavar="ZONE", multiple=True, help="Predict the loss of all nodes in this zone.")
+@click.option("-f", "--filename", metavar="FILE", help="Predict the effect of this manifest. Use - for standard input.")
+@click.option("--replicas", type=int, help="Predict a change to spec.replicas of NAME.")
+@click.option("--version", help="Predict a change to spec.version of NAME.")
 @options.everywhere
 @options.output
 def what_if(
@@ -84,7 +84,7 @@ def what_if(
 ) -> int:
     """Predict a drain, a lost node or zone, or a changed spec.
 
-    It changes nothing. The exit code is 3 if a cluster would stop serving, or if the change would not go through.
+    Nothing is changed. The exit code is 3 if a cluster would stop serving, or if the change would be blocked.
     """
     spec = {key: value for key, value in (("replicas", replicas), ("version", version)) if value is not None}
     if sum(map(bool, (drain, lose_node + lose_zone, filename, spec))) != 1:
@@ -92,7 +92,7 @@ def what_if(
     if spec and not name:
         raise click.UsageError("--replicas and --version need the cluster's NAME")
     if everywhere and (name or filename):
-        raise click.UsageError("-A doesn't go with NAME or -f")
+        raise click.UsageError("-A can't be combined with NAME or -f")
     kube = connect()
     from kubectl_etcd import what_if
 
@@ -119,17 +119,21 @@ def backups(name: str, output: str | None) -> None:
 
 @click.command(cls=Command)
 @options.name
-@click.option("--prefix", default="", help="Only keys that begin with this.")
+@click.option("--prefix", default="", help="Count only keys with this prefix.")
 @click.option(
-    "--depth", type=click.IntRange(1, 100), default=2, show_default=True, help="The parts of a key that count."
+    "--depth",
+    type=click.IntRange(1, 100),
+    default=2,
+    show_default=True,
+    help="The number of path segments to group keys by.",
 )
 @click.option("--top", type=click.IntRange(1), default=20, show_default=True, help="The number of prefixes to show.")
 @options.local
 @options.output
 def space(name: str, *, prefix: str, depth: int, top: int, local: bool, output: str | None) -> None:
-    """Show which prefixes take the space.
+    """Show which key prefixes use the most space.
 
-    It reads all values from one member to measure them, and shows none.
+    This command reads all values from one member to measure them, but never prints them.
     """
     kube = connect()
     from kubectl_etcd.space import show
@@ -152,7 +156,7 @@ def report(name: str, file: str | None) -> None:
 @options.name
 @options.output
 def certificates(name: str, output: str | None) -> None:
-    """Show when certificates expire, and how far a rotation is."""
+    """Show when certificates expire, and the progress of a CA rotation."""
     kube = connect()
     from kubectl_etcd.certificates import show
 
@@ -168,9 +172,9 @@ def _runbooks(_context: click.Context, _argument: click.Parameter, begun: str) -
 @click.command(cls=Command)
 @click.argument("name", default="", shell_complete=_runbooks)
 def runbook(name: str) -> None:
-    """Print the runbook of a reason or an alert. Without NAME: the list.
+    """Print the runbook for a reason or alert. Without NAME, list them.
 
-    NAME may also be a link to a runbook. It needs no cluster.
+    NAME may also be a link to a runbook. This command doesn't need a cluster.
     """
     from kubectl_etcd.runbook import show
 

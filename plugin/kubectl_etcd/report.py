@@ -49,8 +49,11 @@ def write(kube: Kube, name: str, file: str | None) -> None:
     except OSError as error:
         raise PluginError(f"can't write {file}: {error.strerror}. Choose another path with --file") from None
     for line in missing:
-        warn(f"left out {line}")
-    say(f"{file} has {len(texts)} files. It has names, addresses and messages: read it before you share it.")
+        warn(f"skipped {line}")
+    say(
+        f"Wrote {len(texts)} files to {file}. They contain names, addresses and messages, so review them before "
+        "sharing."
+    )
 
 
 def _objects(kube: Kube, health: Health) -> dict[str, Callable[[], str]]:

@@ -39,10 +39,13 @@ def show_options(kube: Kube, health: Health, output: str | None) -> None:
     if output:
         document({"phase": health.phase, "options": options, "recovery": plan or None}, output)
         return
-    say(Styled(health.name, BOLD), f" is in the phase {health.phase}.")
+    say(Styled(health.name, BOLD), f" is in phase {health.phase}.")
     if run := health.status.get("inPlace"):
-        say(f"  EtcdRestore {run['name']} is {run['phase']}. Another one can begin when it has ended or is deleted.")
-    # The operator's numbered ways out name fields of the status. Those without such a field are no restores.
+        say(
+            f"  EtcdRestore {run['name']} is {run['phase']}. You can start another restore once it has finished or "
+            "you have deleted it."
+        )
+    # The operator's numbered recovery options name fields of the status. Options without such a field aren't restores.
     for line in plan.splitlines():
         if "(status.recovery." not in line and "No EtcdBackup" not in line:
             say("  ", re.sub(r"^\d\. ", "", line))
@@ -53,7 +56,11 @@ def show_options(kube: Kube, health: Health, output: str | None) -> None:
             say(Styled(f"{option['flag']} {verdict}: {option['message']}", DIM))
             continue
         say("$ ", Styled(option["command"], BOLD))
-        rows = (("Source", option["source"]), ("Lost", option["lost"]), ("Takes", f"roughly {span(option['seconds'])}"))
+        rows = (
+            ("Source", option["source"]),
+            ("Data loss", option["lost"]),
+            ("Duration", f"roughly {span(option['seconds'])}"),
+        )
         table(rows, indent="  ")
 
 
@@ -80,7 +87,7 @@ def check_none_runs(kube: Kube, cluster: Json) -> None:
         if status.get("phase") not in FINAL_PHASES and "clusterID" not in status:
             name = name_of(other)
             watch, cancel = (clusters.typed(kube, cluster, verb, "etcdrestore", name) for verb in ("get", "delete"))
-            raise PluginError(f"EtcdRestore {name} has not ended.\nTo follow it: {watch} -w\nTo cancel it: {cancel}")
+            raise PluginError(f"EtcdRestore {name} hasn't finished.\nTo follow it: {watch} -w\nTo cancel it: {cancel}")
 
 
 def manifest(kube: Kube, health: Health, source: Source, *, settings: Json, of_backup: Json) -> Json:
@@ -89,7 +96,7 @@ def manifest(kube: Kube, health: Health, source: Source, *, settings: Json, of_b
     cluster_id = health.status.get("clusterID") or source.spec.get("volumes", {}).get("clusterID")
     if not cluster_id:
         raise PluginError(
-            f"{health.name} has not started yet: a new cluster starts from a backup with spec.bootstrap.restore"
+            f"{health.name} has not started yet. To start a new cluster from a backup, set spec.bootstrap.restore"
         )
     existing = kube.list("etcdrestores", namespace_of(cluster))
     spec = {"clusterName": health.name, "clusterID": cluster_id, **source.spec, **settings}
@@ -112,7 +119,10 @@ def _with_key(kube: Kube, cluster: Json, backup: Json) -> Json:
         return backup
     if secret := cluster["spec"].get("bootstrap", {}).get("restore", {}).get("identitySecretName"):
         return backup | {"identitySecretName": secret}
-    warn(f"the store {name} encrypts its backups: add --identity-secret, with the private key in its identity.txt")
+    warn(
+        f"the store {name} encrypts its backups. Use --identity-secret to name a Secret with the private key in "
+        "identity.txt"
+    )
     return backup
 
 
@@ -120,21 +130,21 @@ def describe(health: Health, source: Source, restore: Json, context: str) -> Non
     """Print what the restore will do, to standard error. Staging may differ from production only by `context`."""
     stops_first = restore["spec"].get("stopFirst") or source.suffix == "from-volumes"
     outage = (
-        "clients can't connect meanwhile"
+        "clients can't connect during the restore"
         if stops_first or not health.has_quorum
-        else "the cluster serves until the data is ready"
+        else "the cluster keeps serving until the restored data is ready"
     )
     where = (" in the context ", Styled(context, BOLD)) if context else ()
     say("Restore ", Styled(f"{namespace_of(health.cluster)}/{health.name}", BOLD), *where, err=True)
     rows = (
         ("Source", source.description),
-        ("Lost", Styled(source.lost, WARN)),
-        ("Takes", f"roughly {span(source.seconds)}; {outage}"),
+        ("Data loss", Styled(source.lost, WARN)),
+        ("Duration", f"roughly {span(source.seconds)}; {outage}"),
         ("Kept", "the name, the Service, the client Secret and the old volumes"),
     )
     table(rows, indent="  ", err=True)
     if health.cluster["spec"].get("paused") or not health.cluster["spec"]["replicas"]:
-        warn(f"{health.name} is paused or has 0 replicas: the restore waits until you change that")
+        warn(f"{health.name} is paused or has 0 replicas. The restore won't start until you resume it or scale it up")
 
 
 def confirm(name: str) -> None:
@@ -158,7 +168,7 @@ def start(kube: Kube, health: Health, restore: Json, output: str | None, *, wait
             return kube.get("etcdrestores", namespace_of(restore), name)
         except NotFoundError:
             raise PluginError(
-                f"EtcdRestore {name} was deleted, which cancels it unless the data was already replaced"
+                f"EtcdRestore {name} was deleted. That cancels the restore, unless it had already replaced the data"
             ) from None
 
     if wait:
@@ -168,10 +178,10 @@ def start(kube: Kube, health: Health, restore: Json, output: str | None, *, wait
     if output:
         document(restore, output)
     elif wait:
-        say(Styled("Restored.", GOOD), f" Clients can connect. Lost: {restore['status'].get('lost', 'unknown')}.")
+        say(Styled("Restored.", GOOD), f" Clients can connect. Data loss: {restore['status'].get('lost', 'unknown')}.")
         if "volumes" not in restore["spec"] or restore["spec"]["volumes"]["clusterID"] != restore["spec"]["clusterID"]:
             say(
-                "To go back: ",
+                "To undo the restore: ",
                 Styled(clusters.typed(kube, health.cluster, "etcd", "restore", health.name, "--undo"), BOLD),
             )
 
@@ -186,5 +196,5 @@ def progress(restore: Json) -> Progress:
     percent = re.search(r"(\d+)%", stage)
     share = _SHARES.get(phase, 0) + (min(int(percent[1]), 100) / 100 * 0.2 if percent and phase != "Starting" else 0)
     if clusters.condition(restore, "Blocked").get("status") == "True" or phase == "Pending":
-        return Progress(share, stage or phase, f"{phase}: {status.get('message', 'the operator has not seen it yet')}")
+        return Progress(share, stage or phase, f"{phase}: {status.get('message', 'waiting for the operator')}")
     return Progress(share, stage, f"{phase}: {'downloading' if percent else stage}".removesuffix(": "))

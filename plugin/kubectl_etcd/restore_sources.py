@@ -44,15 +44,17 @@ def from_backup(kube: Kube, health: Health, wanted: str | None, *, before: str |
         return _of_backup(kube, health, _newest(backups.usable(cluster, known), before, kube.now()), store)
     if matching := [each for each in known if wanted in {name_of(each), each["status"].get("path")}]:
         if backups.is_lost(matching[-1], known):
-            warn(f"a check has found that the store has lost {name_of(matching[-1])}, so the restore may fail")
+            warn(
+                f"the last check found that {name_of(matching[-1])} is missing from the store, so the restore may fail"
+            )
         return _of_backup(kube, health, matching[-1], store)
     if "/" not in wanted and store is None:
         hint = nearest(wanted, map(name_of, known))
         raise PluginError(f'{health.name} has no EtcdBackup "{wanted}".{hint} For a file in a store, add --store.')
     store = store or cluster["spec"].get("backup", {}).get("storeName")
     if store is None:
-        raise PluginError(f"{health.name} has no spec.backup: name the EtcdBackupStore with --store")
-    lost = "all writes that this file lacks. No EtcdBackup describes it, so its age is unknown"
+        raise PluginError(f"{health.name} has no spec.backup. Name the EtcdBackupStore with --store")
+    lost = "all writes that aren't in this file. Its age is unknown, because it has no EtcdBackup"
     spec = {"backup": {"storeName": store, "path": wanted}}
     return Source(
         "from-backup", spec, f"{wanted} in the store {store}", lost, _estimate(_BACKUP_SECONDS, _size(health))
@@ -63,12 +65,15 @@ def _newest(good: list[Json], before: str | None, now: datetime) -> Json:
     """A backup counts from when the store had it, so it has no write after `before`."""
     if not good:
         raise PluginError(
-            "no EtcdBackup of this cluster can be restored. `etcd-backup list` shows the paths in a store"
+            "this cluster has no EtcdBackup that can be restored. To list the backups in a store, run `etcd-backup "
+            "list`"
         )
     limit = None if before is None else moment(before, now)
     earlier = [each for each in good if limit is None or datetime.fromisoformat(backups.time_of(each)) < limit]
     if not earlier:
-        raise PluginError(f"no backup is from before {before}: the oldest is from {backups.time_of(good[0])}")
+        raise PluginError(
+            f"there is no backup from before {before}. The oldest backup is from {backups.time_of(good[0])}"
+        )
     return earlier[-1]
 
 
@@ -95,29 +100,32 @@ def from_volumes(kube: Kube, health: Health, claim: str | None) -> Source:
     rolled_back = health.status.get("phase") == "RolledBack"
     if health.has_quorum and health.status.get("clusterID") and not rolled_back and _is_own_good_data(health, claim):
         raise PluginError(
-            f"a quorum of {health.name} serves with all data of its volumes: nothing needs to be restored"
+            f"{health.name} has a quorum that serves all the data on its volumes, so nothing needs to be restored"
         )
     claims = _claims(kube, health)
     cluster_id = health.status.get("clusterID") or _earlier_id(claims, claim)
     names = _with_id(claims, cluster_id, claim)
     if not names:
-        raise PluginError(f"no claim has data of cluster {cluster_id}: use --from-backup")
+        raise PluginError(f"no PersistentVolumeClaim has data from cluster {cluster_id}. Use --from-backup")
     states = {name_of(each): state for each in claims if (state := _state(each))}
     voters = [member for member in health.voters if member.name in ([claim] if claim else names)]
     good = [member for member in voters if member.name not in states]
     answering = [member for member in good if member.answer is not None]
     if health.status.get("clusterID") and health.voters and not voters:
-        lost = "all writes since the member of that volume left the cluster, which may be long ago"
+        lost = "all writes since that volume's member left the cluster, which may have been long ago"
     elif rolled_back:
-        lost = "the writes since the rollback. Those that it dropped return if a volume has them"
+        lost = (
+            "all writes since the rollback. The writes that the rollback dropped are recovered if a volume still has "
+            "them"
+        )
     elif claim is None and health.voters and len(answering) >= quorum(len(health.voters)):
-        lost = "nothing, if the logs of a majority can be read"
+        lost = "none, if the WALs of a majority of the members can be read"
     elif claim is None and (len(good) >= quorum(len(health.voters)) or not health.voters):
-        lost = "nothing if a majority of the volumes can be read, otherwise possibly the last writes"
+        lost = "none if a majority of the volumes can be read, otherwise possibly the most recent writes"
     else:
-        lost = "the last writes, if only the other members had them"
+        lost = "possibly the most recent writes, if they hadn't reached this member"
     if claim in states:
-        lost += f". Take care with {claim}: {states[claim].meaning}"
+        lost += f". Be careful with {claim}: {states[claim].meaning}"
     return _of_volumes(health, "from-volumes", cluster_id, names, claim, lost)
 
 
@@ -135,25 +143,27 @@ def undo(kube: Kube, health: Health, claim: str | None) -> Source:
     """Return the source for the volumes that the last restore has replaced. Raises PluginError."""
     replaced = health.status.get("membership", {}).get("replaced")
     if not replaced:
-        raise PluginError(f"no restore has replaced {health.name}, so there is nothing to undo")
+        raise PluginError(f"{health.name} hasn't been restored in place, so there is nothing to undo")
     cluster_id = replaced[-1]["clusterID"]
     names = _with_id(_claims(kube, health), cluster_id, claim)
     if not names:
         raise PluginError(
-            f"the volumes from before the last restore (cluster {cluster_id}) are deleted: use --from-backup"
+            f"the volumes from before the last restore (cluster {cluster_id}) have been deleted. Use --from-backup"
         )
     lost, first = "all writes since the last restore", health.status.get("restore", {}).get("newRevision")
     if first and health.revision is not None and health.revision >= first:
         lost += f", at least {health.revision - first:,} revisions"
     if claim is not None:
-        lost += f"; also the earlier writes that {claim} lacks"
+        lost += f", and any earlier writes that hadn't reached {claim}"
     return _of_volumes(health, "undo", cluster_id, names, claim, lost)
 
 
 def _of_volumes(health: Health, suffix: str, cluster_id: str, names: list[str], claim: str | None, lost: str) -> Source:
     spec = {"volumes": {"clusterID": cluster_id} | ({"claimName": claim} if claim else {})}
     which = (
-        f"the volume {claim or names[0]}" if claim or not names[1:] else f"the best of the volumes {', '.join(names)}"
+        f"the volume {claim or names[0]}"
+        if claim or not names[1:]
+        else f"the most up-to-date of the volumes {', '.join(names)}"
     )
     return Source(suffix, spec, which, lost, _estimate(_VOLUME_SECONDS, _size(health)))
 
@@ -170,9 +180,9 @@ def _with_id(claims: list[Json], cluster_id: str, wanted: str | None) -> list[st
     names = [name for name, state in own.items() if wanted or state not in ONLY_IF_NAMED]
     if own and not names:
         found = "; ".join(f"{name}: {state.meaning}" for name, state in own.items() if state)
-        raise PluginError(f"the operator can't choose a volume ({found}): choose one with --claim")
+        raise PluginError(f"the operator can't choose a volume ({found}). Choose one with --claim")
     if wanted is not None and wanted not in names:
-        raise PluginError(f'"{wanted}" is not a claim with data of cluster {cluster_id}.{nearest(wanted, names)}')
+        raise PluginError(f'"{wanted}" is not a claim with data from cluster {cluster_id}.{nearest(wanted, names)}')
     return names
 
 
@@ -184,7 +194,7 @@ def _earlier_id(claims: list[Json], wanted: str | None) -> str:
     if not found:
         raise PluginError("the cluster has not started yet, and no claim has the ID of an earlier one")
     if found[1:]:
-        raise PluginError(f"the claims are of several clusters ({', '.join(found)}): choose one with --claim")
+        raise PluginError(f"the claims belong to several clusters ({', '.join(found)}). Choose a claim with --claim")
     return found[0]
 
 

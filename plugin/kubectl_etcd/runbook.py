@@ -47,7 +47,8 @@ def text_of(name: str) -> str:
         page, anchor = _ALERTS, alert
     elif not (page := next((each for each in pages if each.lower() == wanted), "")):
         raise PluginError(
-            f'there is no runbook "{clean(name)}".{nearest(path, names())}\nThe list: {command("").strip()}'
+            f'there is no runbook "{clean(name)}".{nearest(path, names())}\nTo list the runbooks, run: '
+            f"{command('').strip()}"
         )
     text = pages[page].read_text(encoding="utf-8")
     shown = _section(text, anchor.lower(), page) if anchor else text

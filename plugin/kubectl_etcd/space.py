@@ -56,7 +56,7 @@ def show(kube: Kube, name: str, output: str | None, *, prefix: str, depth: int, 
     if said and not prefix:
         history, free = max(said.in_use - live, 0), said.size - said.in_use
         parts = f"{rounded(history)} of old revisions and overhead, {rounded(free)} free"
-        say(f"Its file has {rounded(said.size)} of {rounded(said.quota)}: {parts}.")
+        say(f"Its database file uses {rounded(said.size)} of the {rounded(said.quota)} quota: {parts}.")
         for purpose, words in _advice(health, said, live):
             say(f"{purpose}: ", Styled(clusters.typed(kube, health.cluster, *words), BOLD))
 
@@ -75,7 +75,7 @@ def _advice(health: Health, said: Answer, live: int) -> Iterator[tuple[str, tupl
     if said.in_use - live > worth:
         compact = ("etcd", "ctl", health.name, "--", "compact", "--physical", str(said.revision))
         yield "To drop old revisions, if no application needs them", compact
-    yield "To give free space back", ("etcd", "defragment", health.name)
+    yield "To reclaim the free space", ("etcd", "defragment", health.name)
 
 
 def pages(line: list[str]) -> Callable[[str, int], list[Json]]:

@@ -89,7 +89,7 @@ def show_many(kube: Kube, found: list[Health], output: str | None, *, everywhere
     if found:
         found[0].operator.warn()
         if found[0].unasked:
-            warn(f"the status wasn't compared with the Pods: {found[0].unasked}")
+            warn(f"can't check the status against the Pods: {found[0].unasked}")
     if output:
         operator = found[0].operator.document() if found else None
         document({"items": [summary(each) for each in found], "operator": operator}, output)
@@ -134,7 +134,7 @@ def known_defects(health: Health) -> list[str]:
             version = running_version(text)
             found += [f"with etcd {version} {each.what}, fixed in {each.fixed}" for each in defects_of(version)]
             if has_auth and version < (fixed := ENFORCES_PERMISSIONS.get(version.minor, version)):
-                found.append(f"with etcd {version} clients can get around their permissions, fixed in {fixed}")
+                found.append(f"with etcd {version} clients can bypass their permissions, fixed in {fixed}")
     return found
 
 
@@ -173,7 +173,11 @@ def _quorum(health: Health) -> Part:
         return Styled("unknown", WARN)
     if not health.has_quorum:
         return Styled(f"none: {numbers}, {quorum(len(health.voters))} needed", BAD)
-    return f"{numbers}, {health.may_fail} may fail" if health.may_fail else Styled(f"{numbers}, none may fail", WARN)
+    return (
+        f"{numbers}, can tolerate {count(health.may_fail, 'failure')}"
+        if health.may_fail
+        else Styled(f"{numbers}, can't tolerate a failure", WARN)
+    )
 
 
 def _database(health: Health) -> Part:
@@ -181,7 +185,7 @@ def _database(health: Health) -> Part:
         (each for each in health.answers if each.quota), key=lambda each: each.size / each.quota, default=None
     )
     if fullest is None:
-        return "unknown: no member has answered"
+        return "unknown: no member responded"
     share = fullest.size / fullest.quota
     words = f"{rounded(fullest.size)} of {rounded(fullest.quota)} ({share:.0%}), {rounded(fullest.in_use)} in use"
     return Styled(words, WARN) if share >= _NEARLY_FULL else words
@@ -193,7 +197,9 @@ def _backup(health: Health, now: datetime) -> Part:
     saved = health.status.get("backup", {})
     if "last" not in saved:
         return Styled("none yet", WARN)
-    tested = f"last tested one {age(saved['lastTested']['time'], now)} ago" if "lastTested" in saved else "none tested"
+    tested = (
+        f"last tested backup {age(saved['lastTested']['time'], now)} ago" if "lastTested" in saved else "none tested"
+    )
     return f"{age(saved['last']['time'], now)} ago, {tested}"
 
 

@@ -33,7 +33,7 @@ def watch(read: Callable[[], list[Health]], show: Callable[[list[Health]], None]
             if shown is not None and not redraw and output != "json":
                 say("---" if output else "")
             if isinstance(found, ApiError):
-                warn(f"the state is unknown: {found}")
+                warn(f"can't read the current state: {found}")
             else:
                 show(found)
         shown = state

@@ -37,7 +37,7 @@ def of_nodes(
     others = [node for node in known if name_of(node) not in chosen]
     operator.warn()
     if not everywhere and name is None:
-        warn(f"only namespace {kube.namespace} is judged: add -A for all")
+        warn(f"checking only namespace {kube.namespace}. Add -A to check all namespaces")
     predictions = []
     for cluster in found:
         here = [
@@ -49,7 +49,7 @@ def of_nodes(
             continue
         health = healths.ask(kube, cluster, operator, pods)
         if health.unasked:
-            warn(f"the state of {health.name}'s members is from the operator's status: {health.unasked}")
+            warn(f"the state of {health.name}'s members comes from the operator's status: {health.unasked}")
         if (prediction := _without_voters(health, here)) is not None:
             predictions.append(prediction)
         elif drain:
@@ -65,10 +65,10 @@ def _without_voters(health: Health, here: list[str]) -> Prediction | None:
     if health.has_quorum is None:
         return _unknown(health)
     if unlisted := sorted(set(here) - {member.name for member in health.members}):
-        steps = [f"The status doesn't list {', '.join(unlisted)}, so it is unknown whether a voter is there."]
+        steps = [f"The status doesn't list {', '.join(unlisted)}, so it is unknown whether a voter would be affected."]
         return Prediction(health.cluster, Outcome.UNKNOWN, steps, {"members": here})
     if not any(member.name in here for member in health.voters):
-        steps = [f"Only members that don't vote are there: {', '.join(here)}."]
+        steps = [f"Only non-voting members would be affected: {', '.join(here)}."]
         return Prediction(health.cluster, Outcome.UNCHANGED, steps, {"members": here})
     return None
 
@@ -94,7 +94,10 @@ def of_file(kube: Kube, name: str | None, file: str) -> list[Prediction]:
         try:
             old = kube.get("etcdclusters", namespace_of(new), name_of(new))
         except NotFoundError:
-            words = f"It is new, and would have {new['spec']['replicas']} members with etcd {new['spec']['version']}."
+            words = (
+                f"This is a new cluster. It would have {new['spec']['replicas']} members with etcd "
+                f"{new['spec']['version']}."
+            )
             predictions.append(Prediction(new, Outcome.CREATES, [words], {}))
             continue
         health = healths.ask(kube, old, operator, clusters.labelled(kube, "pods", old))
@@ -129,7 +132,9 @@ def _of_spec(kube: Kube, health: Health, new: Json) -> Prediction:
 
 
 def _unknown(health: Health) -> Prediction:
-    return Prediction(health.cluster, Outcome.UNKNOWN, ["Nothing current says whether a quorum serves."], {})
+    return Prediction(
+        health.cluster, Outcome.UNKNOWN, ["There is no current information on whether the cluster has a quorum."], {}
+    )
 
 
 def show(predictions: list[Prediction], output: str | None) -> int:

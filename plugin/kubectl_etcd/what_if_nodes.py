@@ -41,16 +41,19 @@ def lose(health: Health, nodes: Collection[str]) -> Prediction:
         f"{_names(hit)} would stop. {left} of {len(health.voters)} voters remain healthy, and {needed} are needed."
     ]
     if left < needed:
-        steps.append("etcd accepts no writes, and the operator replaces no member.")
-        steps.append("If the nodes come back, nothing is lost. Otherwise `kubectl etcd restore` has the options.")
+        steps.append("etcd would stop accepting writes, and the operator wouldn't replace any member.")
+        steps.append(
+            "If the nodes come back, no data is lost. Otherwise, run `kubectl etcd restore` to see your recovery "
+            "options."
+        )
         return Prediction(health.cluster, Outcome.LOSES_QUORUM, steps, details)
     if any(member.leader for member in hit):
-        steps.append("Writes pause until the others have elected a leader.")
-    steps.append(f"{count(left - needed, 'more member')} may fail.")
+        steps.append("Writes pause until the remaining members have elected a leader.")
+    steps.append(f"The cluster could tolerate {count(left - needed, 'more failure')}.")
     if health.cluster["spec"].get("paused") or health.operator.running is False:
         steps.append("No member is replaced while the cluster is paused or the operator is down.")
     elif clusters.condition(health.cluster, "NodeLossRecovery").get("status") == "False":
-        steps.append("The operator can't read nodes, so it replaces no member.")
+        steps.append("The operator can't read nodes, so it won't replace any member.")
     else:
         after = health.cluster["spec"]["recovery"]["replaceAfter"]
         steps.append(
@@ -87,15 +90,20 @@ def drain(health: Health, nodes: Collection[str], movable: Mapping[str, bool | N
     left = health.healthy - len(unprotected) - min(len(working & ready), max(spare, 0))
     if left < needed <= health.healthy:
         steps = [
-            f"The disruption budget allows evictions that leave {left} healthy, and {needed} voters are needed.",
-            "It counts ready Pods, which are not the healthy members now. Wait until all members are healthy.",
+            f"The disruption budget allows evictions that leave {left} healthy, but {needed} voters are needed.",
+            (
+                "The budget counts ready Pods, which currently differ from the healthy members. Wait until all members "
+                "are healthy."
+            ),
         ]
         return Prediction(health.cluster, Outcome.LOSES_QUORUM, steps, details | {"healthyAfter": left})
     # A member that can't start elsewhere uses up the budget, so it must be the last one, in any order.
     hangs = len(going) > spare and (spare <= 0 or len(staying) >= spare)
     if (going and hangs) or (spare < 0 and any(member.name in serving and not member.stopped for member in hit)):
         way = (
-            "Scale to 3 members first." if needed == len(health.voters) else "Drain fewer, or repair the others first."
+            "Scale to 3 members first."
+            if needed == len(health.voters)
+            else "Drain fewer nodes, or repair the other members first."
         )
         steps = [
             f"The disruption budget keeps {needed} of the {count(len(ready), 'ready member')}.",
@@ -103,7 +111,7 @@ def drain(health: Health, nodes: Collection[str], movable: Mapping[str, bool | N
             if spare > 0
             else f"So {_names(hit)} can't be evicted.",
             *_afterwards(staying if spare > 0 else [], movable, recreates=recreates),
-            f"The drain waits, and takes no quorum away. {way}",
+            f"The drain waits, so the cluster keeps its quorum. {way}",
         ]
         unsure = spare > 0 and recreates and any(movable.get(member.name) is None for member in staying)
         return Prediction(health.cluster, Outcome.UNKNOWN if unsure else Outcome.DRAIN_WAITS, steps, details)
@@ -119,7 +127,10 @@ def _afterwards(members: list[Member], movable: Mapping[str, bool | None], *, re
     words = {
         True: "starts on another node with its volume, if one has room",
         False: "waits until its node is uncordoned, because no other node can mount its volume. It is not replaced",
-        None: "starts on another node if its volume can follow, which is unknown: you can't read the PersistentVolume",
+        None: (
+            "starts on another node if its volume can move. That is unknown, because you can't read the "
+            "PersistentVolume"
+        ),
     }
     idle = "gets no new Pod while the cluster is paused or the operator is down"
     return [f"{member.name} {words[movable.get(member.name)] if recreates else idle}." for member in members]

@@ -56,14 +56,17 @@ def predict(observed: Observation, old: Json, new: Json) -> Prediction:
         "blocked": [],
     }
     if not changes:
-        return Prediction(old, Outcome.UNCHANGED, ["The spec stays as it is."], details)
+        return Prediction(old, Outcome.UNCHANGED, ["The spec doesn't change."], details)
     state = state_with(observed, {**new, "status": old.get("status", {})})
     outcome, steps = _as_a_whole(state, details) or _consequences(state, details)
     if outcome is Outcome.APPLIES and any(line.startswith(_NEED_SECRETS) for line in changes):
-        words = "Another CA or server certificate may start a rotation. That depends on Secrets, which aren't read."
+        words = (
+            "A different CA or server certificate may start a rotation. That depends on the Secrets, which this "
+            "command doesn't read."
+        )
         return Prediction(old, Outcome.UNKNOWN, [*changes, *steps, words], details)
     if outcome is Outcome.APPLIES and any(line.startswith(_ADMIT_CLIENTS) for line in changes):
-        words = "This changes who may connect. Whether it locks out an application is unknown."
+        words = "This changes who may connect. Check that it doesn't lock out an application."
         return Prediction(old, Outcome.UNKNOWN, [*changes, *steps, words], details)
     if not steps:
         steps = ["No member restarts, joins or leaves."]
@@ -89,13 +92,17 @@ def _as_a_whole(state: ClusterState, details: Json) -> tuple[Outcome, list[str]]
     spec = state.observed.cluster.spec
     if spec.paused:
         details["blocked"] = [{"reason": "Paused", "message": "spec.paused is true"}]
-        return Outcome.BLOCKED, ["The cluster is paused: the operator changes nothing until it is resumed."]
+        return Outcome.BLOCKED, ["The cluster is paused, so the operator won't change anything until you resume it."]
     if not spec.replicas:
         return Outcome.INTERRUPTS, ["All members stop, and clients can't connect. The volumes are kept."]
     if state.observed.cluster.status.get("phase") == "Hibernated":
-        return Outcome.APPLIES, ["The members start on their volumes. Other changes follow when they have a quorum."]
+        return Outcome.APPLIES, [
+            "The members start on their existing volumes. Other changes are applied once they have a quorum."
+        ]
     if not state.record.accepts_clients or state.record.in_place or state.record.rolled_back:
-        return Outcome.UNKNOWN, ["The cluster is being created or restored, or is rolled back. Ask again afterwards."]
+        return Outcome.UNKNOWN, [
+            "The cluster is being created or restored, or its data was rolled back. Try again once that is resolved."
+        ]
     return None
 
 
@@ -115,12 +122,15 @@ def _consequences(state: ClusterState, details: Json) -> tuple[Outcome, list[str
     if details["restarts"] and state.membership is not None and len(state.membership.in_quorum) < state.membership.size:
         return Outcome.BLOCKED, [
             *steps,
-            "Healthy members restart only when all others are healthy, which they are not.",
+            "Healthy members restart only when all other members are healthy, and some currently aren't.",
         ]
     if details["restarts"] and spec.replicas == 1:
         return Outcome.INTERRUPTS, [*steps, "Clients can't connect while the only member restarts."]
     if details["expands"] and spec.replicas == 1 and spec.etcd.quota == "auto":
-        return Outcome.INTERRUPTS, [*steps, "If the only member restarts for that, clients can't connect meanwhile."]
+        return Outcome.INTERRUPTS, [
+            *steps,
+            "If this change restarts the only member, clients can't connect until it is back.",
+        ]
     return Outcome.APPLIES, steps
 
 
@@ -135,7 +145,7 @@ def _version(state: ClusterState, membership: Membership) -> Iterator[str]:
     without_backup = replace(state.observed.cluster, spec=replace(state.observed.cluster.spec, backup=None))
     first = set_version(replace(state, observed=replace(state.observed, cluster=without_backup)))
     if first is not None and first.action is Action.PREPARE_UPGRADE:
-        yield f"Members restart once more beforehand: {first.message}."
+        yield f"Members need one additional restart first: {first.message}."
 
 
 def _with_version(state: ClusterState) -> ClusterState:
@@ -159,12 +169,14 @@ def _resize(state: ClusterState, details: Json, steps: list[str]) -> ClusterStat
         steps.append(f"The operator removes {', then '.join(details['removes'])}. Their volumes are {volumes}.")
         if isinstance(state.observed.nodes, Unknown):
             steps.append(
-                f"It may choose others, because zones count and are unknown here: {state.observed.nodes.reason}."
+                "It may choose other members, because the choice depends on their zones, which are unknown: "
+                f"{state.observed.nodes.reason}."
             )
     if (missing := replicas - len(state.record.voters)) > 0:
         details["adds"] = missing
         steps.append(
-            f"The operator adds {count(missing, 'member')}, one at a time and first as a learner, if nodes have room."
+            f"The operator adds {count(missing, 'member')} if the nodes have room. Members join one at a time, as "
+            "learners."
         )
         # Whether etcd accepts a learner is only judged once the record has one.
         if (selection := select_members(state)) is not None:

@@ -46,7 +46,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
         say()
     if not found:
         confirmed = health.operator.running
-        say(Styled("Nothing needs you.", GOOD) if confirmed else "Nothing is known that needs you.")
+        say(Styled("Nothing needs your attention.", GOOD) if confirmed else "No problems are known.")
 
 
 def _of_operator(kube: Kube, health: Health) -> Iterator[Json]:
@@ -57,11 +57,12 @@ def _of_operator(kube: Kube, health: Health) -> Iterator[Json]:
     if health.operator.running is False:
         yield {
             "reason": "OperatorDown",
-            "message": "no replica of the operator holds its Lease. etcd runs without it",
+            "message": "no replica of the operator holds its Lease. etcd keeps running without the operator",
         } | entry
     elif health.is_behind:
         words = (
-            "the operator hasn't seen the current spec. If that lasts, check that it runs and watches this namespace"
+            "the operator hasn't seen the current spec. If this persists, check that the operator is running and "
+            "watches this namespace"
         )
         yield {"reason": "SpecNotSeen", "message": words} | entry
 
@@ -69,24 +70,31 @@ def _of_operator(kube: Kube, health: Health) -> Iterator[Json]:
 def _restores(kube: Kube, health: Health) -> Iterator[Finding]:
     restores = attempt(lambda: clusters.naming(kube, "etcdrestores", health.cluster))
     if isinstance(restores, ApiError):
-        warn(f"restores are left out: {restores}")
+        warn(f"skipping EtcdRestores: {restores}")
         return
     for restore in restores:
         name, status = clusters.name_of(restore), restore.get("status", {})
         if status.get("phase") not in FINAL_PHASES:
-            words = f"EtcdRestore {name} is {status.get('phase', 'new')}: {status.get('message', 'it has not begun')}"
-            command = f"get etcdrestore {name} -o wide --watch"
+            words = (
+                f"EtcdRestore {name} is {status.get('phase', 'Pending')}: "
+                f"{status.get('message', 'waiting for the operator')}"
+            )
+            commands = [f"get etcdrestore {name} -o wide --watch"]
             if restore["spec"].get("paused"):
-                command = f'patch etcdrestore {name} --type=merge -p {{"spec":{{"paused":false}}}}'
-                words += f". The command replaces the data, without asking. Lost: {status.get('lost', 'not known yet')}"
-            yield Finding("Restore", words, urgent=False, commands=(command,), runbook="ClusterLost")
+                resume = f'patch etcdrestore {name} --type=merge -p {{"spec":{{"paused":false}}}}'
+                commands = [resume, f"delete etcdrestore {name}"]
+                words += (
+                    ". The first command continues the restore, and replaces the data without asking. The second "
+                    f"command cancels the restore. Data loss: {status.get('lost', 'not known yet')}"
+                )
+            yield Finding("Restore", words, urgent=False, commands=tuple(commands), runbook="ClusterLost")
 
 
 def _users(kube: Kube, health: Health) -> Iterator[Finding]:
     users = attempt(lambda: clusters.naming(kube, "etcdusers", health.cluster))
     if isinstance(users, ApiError):
         if "auth" in health.status:
-            warn(f"users are left out: {users}")
+            warn(f"skipping EtcdUsers: {users}")
         return
     for user in users:
         name, ready = clusters.name_of(user), clusters.condition(user, "Ready")

@@ -14,7 +14,7 @@ from e2e.support.ports import free_ports
 from e2e.support.waiting import eventually
 from tests.unit.plugin.recorded import CLUSTER_ID, FIRST, objects
 
-OLD = "the status may be old"
+OLD = "status may be stale"
 
 
 @pytest.mark.parametrize(
@@ -60,12 +60,12 @@ def test_a_restore_needs_the_clusters_name_and_a_dry_run_prints_the_same_object(
     (created,) = shop.get("etcdrestores")["items"]
     assert printed["spec"].items() <= created["spec"].items()
     assert (created["metadata"]["name"], created["spec"]["clusterID"]) == (printed["metadata"]["name"], CLUSTER_ID)
-    assert "has not ended" in plugin.text("restore", "orders", "--from-backup", "--yes", code=1)
+    assert "hasn't finished" in plugin.text("restore", "orders", "--from-backup", "--yes", code=1)
 
 
 def test_a_wait_ends_at_its_timeout_and_the_request_stays(plugin, shop):
     printed = plugin.text("backup", "orders", "--name=now", "--wait", "--timeout=1s", code=1)
-    assert "not done after 1s: Waiting: the operator has not begun" in printed
+    assert "timed out after 1s: Waiting: waiting for the operator" in printed
     assert shop.get("etcdbackups/now")["spec"] == {"clusterName": "orders", "restoreTest": True}
 
 
@@ -79,9 +79,9 @@ def test_a_missing_permission_is_named_and_the_rest_still_works(plugin, shop):
     shop.allow("reader", "etcdclusters")
     done = eventually(lambda: plugin.run("status", "orders", "--as=reader"))
     assert "3 of 3 voters healthy" in done.stdout
-    assert f"you lack the permission to list pods in namespace {shop.namespace}" in done.stderr
-    assert "can't tell whether the operator runs" in done.stderr
-    assert "you lack the permission to patch etcdclusters" in plugin.text("pause", "orders", "--as=reader", code=1)
+    assert f"you don't have permission to list pods in namespace {shop.namespace}" in done.stderr
+    assert "can't tell whether the operator is running" in done.stderr
+    assert "you don't have permission to patch etcdclusters" in plugin.text("pause", "orders", "--as=reader", code=1)
     assert "permission to list etcdbackups" in plugin.text("backups", "orders", "--as=reader", code=1)
 
 
@@ -160,7 +160,7 @@ def test_a_report_names_what_is_missing_and_replaces_no_file(plugin, shop, tmp_p
     with tarfile.open(file) as archive:
         texts = {each.name.split("/", 1)[1]: archive.extractfile(each).read().decode() for each in archive}
     assert CLUSTER_ID in texts["etcdcluster.yaml"]
-    assert "pods.yaml: you lack the permission to list pods" in texts["missing.txt"]
+    assert "pods.yaml: you don't have permission to list pods" in texts["missing.txt"]
     assert "File exists" in plugin.text("report", "orders", f"--file={file}", "--as=reporter", code=1)
 
 

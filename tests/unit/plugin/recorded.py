@@ -17,7 +17,7 @@ LEADER, FIRST, SECOND = "orders-6t9pn", "orders-crlnn", "orders-phhh4"
 NODE_OF = {FIRST: "etcd-operator-1", SECOND: "etcd-operator-2", LEADER: "etcd-operator-3"}
 CLUSTER_ID, UID = "8e2b2c2701c29799", _STABLE["EtcdCluster"]["metadata"]["uid"]
 NOW = datetime(2026, 12, 26, 12, tzinfo=UTC)
-UP, DOWN = OperatorState(running=True), OperatorState(running=False, message="the operator has not run for 5m")
+UP, DOWN = OperatorState(running=True), OperatorState(running=False, message="the operator has been down for 5m")
 SILENT = ApiError("no answer within 3s")
 
 

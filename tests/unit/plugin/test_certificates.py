@@ -18,7 +18,7 @@ def test_bundles_are_left_out_and_a_damaged_certificate_has_no_expiry():
 
 def test_without_the_secrets_the_status_has_the_cas(capsys):
     cluster = objects()["EtcdCluster"]
-    kube = FakeKube(etcdclusters=[cluster], secrets=ForbiddenError("you lack the permission to list secrets"))
+    kube = FakeKube(etcdclusters=[cluster], secrets=ForbiddenError("you don't have permission to list secrets"))
     with pytest.raises(ForbiddenError):
         certificates.show(kube, "orders", None)
     cluster["status"]["certificates"] = {"clientCA": {"expiresAt": "2026-12-26T11:00:00Z"}}

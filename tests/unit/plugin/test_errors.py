@@ -21,6 +21,6 @@ def test_an_invalid_spec_is_not_reported_as_a_failed_change(monkeypatch):
 
 def test_a_local_etcdctl_names_the_secret_that_it_cannot_read(monkeypatch):
     monkeypatch.setattr(etcdctl.shutil, "which", str)
-    server = FakeKube(secrets=ForbiddenError("you lack the permission to get secrets"))
-    with pytest.raises(PluginError, match="Secret orders-operator: you lack the permission"):
+    server = FakeKube(secrets=ForbiddenError("you don't have permission to get secrets"))
+    with pytest.raises(PluginError, match="Secret orders-operator: you don't have permission"):
         etcdctl.command(server, a_health(), FIRST, local=True)

@@ -102,13 +102,13 @@ def _lease(seconds_ago, holder="pod"):
         ([_lease(0, holder="")], False),
         ([_lease(2), _lease(600)], None),
         ([], None),
-        (ForbiddenError("you lack the permission"), None),
+        (ForbiddenError("you don't have permission"), None),
     ],
 )
 def test_the_lease_says_whether_the_operator_runs(leases, running):
     state = operator_state.read(FakeKube(leases=leases))
     assert state.running is running
-    assert ("the status may be old" in state.message) is (not running)
+    assert ("status may be stale" in state.message) is (not running)
 
 
 def _with_alarms(words):
@@ -129,7 +129,7 @@ def _with_alarms(words):
 )
 def test_only_an_answer_without_alarms_refutes_a_reported_one(said, phase, alarms):
     parsed = probe.parse('#\netcd_server_version{server_version="3.6.18"} 1\n', "ok", said)
-    health = a_health(_with_alarms("etcd has raised CORRUPT"), answers=dict.fromkeys(NODE_OF, parsed))
+    health = a_health(_with_alarms("etcd has raised the CORRUPT alarm"), answers=dict.fromkeys(NODE_OF, parsed))
     assert (health.phase, health.alarms) == (phase, alarms)
 
 

@@ -65,8 +65,8 @@ def test_a_report_has_no_keys_from_etcds_log():
     [
         ("staus", 'Did you mean "status"'),
         ("status orders -A", "-A without a name"),
-        ("why shop/orders", "its namespace with -n"),
-        ("ctl orders get --prefix /a", "come after --"),
+        ("why shop/orders", "Use -n for its namespace"),
+        ("ctl orders get --prefix /a", "etcdctl after --"),
         ("what-if orders", "ask one question"),
         ("what-if --replicas 5", "need the cluster's NAME"),
         ("restore orders --undo --from-volumes", "choose one source"),

@@ -47,10 +47,10 @@ def test_before_takes_the_newest_backup_that_was_complete_by_then(before, name):
     [
         ({"before": "2026-12-26 08:30"}, "has no time zone: write 2026-12-26T08:30:00Z"),
         ({"before": "yesterday"}, "is not a time"),
-        ({"before": "2d"}, "the oldest is from 2026-12-26T02:00:00Z"),
+        ({"before": "2d"}, "The oldest backup is from 2026-12-26T02:00:00Z"),
         ({"wanted": "nihgt"}, 'Did you mean "night"'),
         ({"wanted": "failed"}, "not Complete"),
-        ({"wanted": "k3s/snapshot.zip"}, "name the EtcdBackupStore with --store"),
+        ({"wanted": "k3s/snapshot.zip"}, "Name the EtcdBackupStore with --store"),
     ],
 )
 def test_a_wrong_source_says_what_to_write(asked, words):
@@ -73,7 +73,7 @@ def test_the_last_volume_may_lack_writes():
     assert source.spec == {"volumes": {"clusterID": CLUSTER_ID}}
     assert (source.description, source.lost) == (
         f"the volume {LEADER}",
-        "the last writes, if only the other members had them",
+        "possibly the most recent writes, if they hadn't reached this member",
     )
 
 
@@ -86,7 +86,7 @@ def test_undo_takes_the_cluster_that_was_replaced_last_if_its_volumes_exist():
     health, kube = a_health(found), FakeKube(persistentvolumeclaims=found["PersistentVolumeClaim"])
     spec = restore.manifest(kube, health, restore_sources.undo(kube, health, None), settings={}, of_backup={})["spec"]
     assert spec == {"clusterName": "orders", "clusterID": "c3", "volumes": {"clusterID": CLUSTER_ID}}
-    with pytest.raises(PluginError, match="are deleted"):
+    with pytest.raises(PluginError, match="have been deleted"):
         restore_sources.undo(FakeKube(), health, None)
 
 
@@ -131,7 +131,7 @@ def test_a_backup_named_latest_does_not_override_the_time():
 
 def test_a_named_backup_that_the_store_has_lost_gets_a_warning(capsys):
     _from_backup("deleted")
-    assert "the store has lost deleted" in capsys.readouterr().err
+    assert "deleted is missing from the store" in capsys.readouterr().err
 
 
 def test_the_retained_volume_of_a_former_member_lacks_more_than_the_last_writes():
@@ -139,14 +139,14 @@ def test_the_retained_volume_of_a_former_member_lacks_more_than_the_last_writes(
     claims[1]["metadata"]["name"] = "orders-gone"
     for there, claim in ((claims, "orders-gone"), (claims[1:2], None)):
         source = restore_sources.from_volumes(FakeKube(persistentvolumeclaims=there), a_health(**LOST_QUORUM), claim)
-        assert "may be long ago" in source.lost
+        assert "may have been long ago" in source.lost
 
 
 def test_a_volume_that_a_rollback_has_left_behind_is_used_only_by_name():
     claim = objects()["PersistentVolumeClaim"][0]
     claim["metadata"]["annotations"] = {HELD: "true"}
     kube, health = FakeKube(persistentvolumeclaims=[claim]), a_health(**LOST_QUORUM)
-    with pytest.raises(PluginError, match="choose one with --claim"):
+    with pytest.raises(PluginError, match="Choose one with --claim"):
         restore_sources.from_volumes(kube, health, None)
     assert restore_sources.from_volumes(kube, health, LEADER).spec["volumes"]["claimName"] == LEADER
 
@@ -155,7 +155,7 @@ def test_an_undo_from_one_claim_may_also_lose_earlier_writes():
     found = objects()
     found["EtcdCluster"]["status"] |= {"clusterID": "c3", "membership": {"replaced": [{"clusterID": CLUSTER_ID}]}}
     kube = FakeKube(persistentvolumeclaims=found["PersistentVolumeClaim"])
-    assert f"earlier writes that {FIRST} lacks" in restore_sources.undo(kube, a_health(found), FIRST).lost
+    assert f"earlier writes that hadn't reached {FIRST}" in restore_sources.undo(kube, a_health(found), FIRST).lost
 
 
 @pytest.mark.parametrize(("accepted", "after", "lost"), [(False, "", None), (True, "", None), (True, "then", 10)])
@@ -176,7 +176,9 @@ def test_the_command_that_continues_a_paused_restore_comes_with_its_loss(capsys,
     monkeypatch.setattr(why.healths, "read", lambda *_: a_health())
     paused = {"metadata": {"name": "back"}, "spec": {"clusterName": "orders", "paused": True}}
     why.show(FakeKube(etcdrestores=[paused | {"status": {"lost": "writes after 02:00"}}]), "orders", None)
-    assert "replaces the data, without asking. Lost: writes after 02:00" in capsys.readouterr().out
+    printed = capsys.readouterr().out
+    assert "The second command cancels the restore. Data loss: writes after 02:00" in printed
+    assert printed.index("$ kubectl patch etcdrestore back") < printed.index("$ kubectl delete etcdrestore back")
 
 
 def test_the_question_names_the_context(capsys):
@@ -186,8 +188,8 @@ def test_the_question_names_the_context(capsys):
 
 @pytest.mark.parametrize("phase", ["Waiting", "Saving", "Testing", "Complete"])
 def test_a_backup_with_a_phase_has_started(phase):
-    assert "hasn't started" in backups.progress({}).message
-    assert "hasn't started" not in backups.progress({"status": {"phase": phase}}).message
+    assert "waiting for the operator" in backups.progress({}).message
+    assert "waiting for the operator" not in backups.progress({"status": {"phase": phase}}).message
 
 
 def test_a_restore_that_only_waits_for_its_service_is_not_done_and_prevents_no_other():
