@@ -203,7 +203,7 @@ def test_authentication_without_client_certificates_is_reported_and_restarts_no_
     (member,) = orders.members()
     for command in ("user add root:not-a-secret", "user grant-role root root", "auth enable"):
         etcdctl(orders, *command.split(), member=member)
-    orders.becomes_blocked("RejectedByEtcd", "run etcdctl auth disable")
+    orders.becomes_blocked("RejectedByEtcd", "Run etcdctl auth disable")
     orders.becomes("HasQuorum", "True")
     assert [pod["metadata"]["uid"] for pod in orders.pods()] == [before["metadata"]["uid"]]
     etcdctl(orders, "auth", "disable", "--user=root:not-a-secret", member=member)

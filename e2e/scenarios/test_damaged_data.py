@@ -69,5 +69,5 @@ def test_only_the_majority_serves_and_a_restore_knows_the_damaged_volume_after_t
     destroy_volumes(orders, lost)
     orders.apply(replicas=1).becomes_blocked("EarlierVolumes")
     status = EtcdRestore.proposed(orders).completes()
-    assert (status["source"]["claimName"], status["lost"]) == (good, "possibly the last writes")
+    assert (status["source"]["claimName"], status["lost"]) == (good, "possibly the most recent writes")
     assert _value_through_service(orders, value) == value

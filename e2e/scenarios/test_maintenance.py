@@ -55,7 +55,7 @@ def test_a_full_database_is_repaired_and_live_data_needs_a_larger_quota(orders):
     defragmented(orders, cause="NoSpace")
     value = VALUE[: 2**16]  # larger ones leave so many free pages that a defragmentation makes room
     assert fill(orders, keys=10**4, value=value)
-    orders.becomes_blocked("NoSpace", "live data fills it: delete keys, or set etcd.quota to 128Mi")
+    orders.becomes_blocked("NoSpace", "Live data fills the database. Delete keys, or set etcd.quota to 128Mi")
     orders.change(etcd={"quota": "128Mi"})
     orders.becomes_healthy()
     with orders.etcd() as etcd:

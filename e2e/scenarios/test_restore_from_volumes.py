@@ -94,7 +94,9 @@ def test_the_kept_volumes_of_a_deleted_cluster_come_back_unchanged_and_old_certi
     with _unchanged(cluster, orders, source):
         orders.apply(replicas=1, pod={"affinity": _not_on(node)}).becomes_blocked("EarlierVolumes")
         restore = EtcdRestore.proposed(orders)
-        restore.becomes_blocked("Unschedulable", "the source volume and the new one must be mounted on the same node")
+        restore.becomes_blocked(
+            "Unschedulable", "The source volume and the new volume must be mounted on the same node"
+        )
         orders.change(pod={"affinity": None})
         assert restore.completes()["source"]["claimName"] == source
     _has_the_data({name: replace(new, tls=old.tls) for name, new in service(orders).items()})

@@ -23,8 +23,8 @@ def test_a_release_with_known_defects_is_reported_until_a_change_of_the_version_
     earlier = PREVIOUS_ETCD["3.6"]
     cluster.have_etcd(earlier)
     orders.apply(version=earlier, auth={"enabled": True}).becomes_healthy()
-    advice = {each["reason"]: each["message"].rpartition(": ")[2] for each in orders.status()["warnings"]}
-    assert advice["KnownDefect"] == advice["PermissionsBypassable"] == f"set version to {MIDDLE}"
+    advice = {each["reason"]: each["message"].rpartition(". ")[2] for each in orders.status()["warnings"]}
+    assert advice["KnownDefect"] == advice["PermissionsBypassable"] == f"Set version to {MIDDLE}"
     _changes_every_member(orders, MIDDLE)
     assert not {"KnownDefect", "PermissionsBypassable"} & {
         each["reason"] for each in orders.status().get("warnings", ())

@@ -22,7 +22,7 @@ from e2e.support.waiting import eventually, throughout
 
 GIBIBYTE = 2**30
 
-ADVICE = "set storage.resize: Replace to replace such members one by one, or set the old value"
+ADVICE = "To replace such members one at a time, set storage.resize: Replace. Otherwise revert the change"
 
 
 @pytest.fixture(scope="module")

@@ -109,7 +109,7 @@ def test_members_with_emptied_volumes_stay_down_and_the_status_says_why(
         of_data = [block for block in blocked if block["reason"] == "DataLost"]
         reported = {block["action"].removeprefix("start ") for block in of_data}
         assert reported == set(victims), f"{victims} have lost their data, reported is {blocked}"
-        assert all("it can't rejoin" in block["message"] for block in of_data), blocked
+        assert all("The member can't rejoin" in block["message"] for block in of_data), blocked
 
     def they_stay_down() -> None:
         with orders.etcd() as etcd:
@@ -127,7 +127,7 @@ def test_members_with_emptied_volumes_stay_down_and_the_status_says_why(
     for way in ways:
         loss.start_again(way)
         eventually(the_status_has_the_reason)
-        orders.becomes_blocked("NoQuorum", "deletes no data")
+        orders.becomes_blocked("NoQuorum", "recovery options")
         throughout(they_stay_down, seconds=WATCHED, every=1)
     reports_no_quorum_and_accepts_no_writes(orders, survivors)
 

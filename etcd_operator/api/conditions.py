@@ -251,3 +251,8 @@ class BlockReason(Word):
     CONTAINER_CONFIG_ERROR = "ContainerConfigError", "A container can't be created."
     NODE = "NodeUnavailable", "A node has evicted or rejected a Pod, or doesn't respond."
     INJECTED = "InjectedContainer", "A container that a webhook has added isn't ready."
+
+
+def blocker_text(action: str, message: str) -> str:
+    """Return an entry of `status.plan.blocked` as text. A message about the whole cluster needs no introduction."""
+    return message if message.startswith("The cluster ") else f"can't {action}: {message}"

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.cluster import ClientTLS
+from etcd_operator.api.conditions import blocker_text
 from etcd_operator.api.times import timestamp
 from etcd_operator.api.user import UserReason
 from etcd_operator.kube.errors import NotFound
@@ -110,7 +111,10 @@ def _ready(status: Json) -> Json:
 
 
 def _open_prefix(prefix: str) -> str:
-    return f"the prefix {prefix!r} also includes keys such as {prefix + 'b'!r}: for one folder, use {prefix + '/'!r}"
+    return (
+        f"the prefix {prefix!r} also includes keys such as {prefix + 'b'!r}. To match a single folder, use "
+        f"{prefix + '/'!r}"
+    )
 
 
 def _readiness(user: User, cluster: Cluster | None, entry: Json) -> tuple[UserReason, str]:
@@ -119,18 +123,18 @@ def _readiness(user: User, cluster: Cluster | None, entry: Json) -> tuple[UserRe
         return UserReason.CLUSTER_NOT_FOUND, f"there is no {name} in this namespace"
     if cluster.spec.auth is None and "auth" not in cluster.status:
         is_mutual = cluster.spec.tls.client is ClientTLS.MUTUAL
-        way = "set its spec.auth.enabled to true" if is_mutual else "users need a cluster with tls.client: Mutual"
-        return UserReason.NOT_CONFIGURED, f"{name} has no spec.auth: {way}"
+        way = "Set its spec.auth.enabled to true" if is_mutual else "Users need a cluster with tls.client: Mutual"
+        return UserReason.NOT_CONFIGURED, f"{name} has no spec.auth. {way}"
     if entry.get("reason") in {UserReason.NAME_CONFLICT, UserReason.PASSWORD_UNUSABLE}:
         return UserReason(entry["reason"]), entry.get("message", f"the operator can't use Secret {secret}")
     rotated = user.meta.annotations.get(ROTATE, "")[:LONGEST_NAME] in {"", entry.get("rotated")}
     if (entry.get("reason"), entry.get("generation")) != (UserReason.READY, user.generation) or not rotated:
         plan = cluster.status.get("plan", {})
-        blocked = [f"can't {each['action']}: {each['message']}" for each in plan.get("blocked", ())]
+        blocked = [blocker_text(each["action"], each["message"]) for each in plan.get("blocked", ())]
         own = [message for message in blocked if secret in message]
         return UserReason.PENDING, f"waiting for {name}" + "".join(f": {message}" for message in (own or blocked)[:1])
     if not cluster.status["auth"].get("enabled"):
-        message = f"Secret {secret} works, but every client may do everything until {name} has spec.auth.enabled: true"
+        message = f"Secret {secret} works, but every client has full access until {name} has spec.auth.enabled: true"
         return UserReason.DISABLED, message
     return UserReason.READY, f"etcd has the user {entry['username']}, and Secret {secret} has its credentials"
 

@@ -41,14 +41,14 @@ if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState, Membership
 
 UNAUTHORIZED = (
-    "etcd rejects the operator because authentication is enabled. Clients are served, but the operator can't repair, "
-    "resize, upgrade or back up the cluster. It needs a client certificate, which it only has if tls.client is Mutual: "
-    "run etcdctl auth disable, or restore a snapshot into such a cluster"
+    "etcd rejects the operator because authentication is enabled. Clients are still served, but the operator can't "
+    "repair, resize, upgrade or back up the cluster. The operator needs a client certificate, which it only has if "
+    "tls.client is Mutual. Run etcdctl auth disable, or restore a snapshot into a cluster with tls.client: Mutual"
 )
 
 EARLIER_CAS = (
-    "Kubernetes reports a quorum as ready, but no member responds to the operator. They have started with an earlier "
-    "CA. If that has expired, set replicas to 0, and then back, so that they read the current one"
+    "Kubernetes reports a quorum as ready, but no member responds to the operator. The members were started with an "
+    "earlier CA. If that CA has expired, set replicas to 0 and then back, so that the members load the current CA"
 )
 
 _REASON = {
@@ -84,10 +84,13 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
 
 def _of_cas(state: ClusterState) -> Iterator[Blocker]:
     for name, problem in unusable_cas(state).items():
-        advice = "restore the Secret from a backup of the namespace. Members run until their certificates expire"
+        advice = (
+            "Restore the Secret from a backup of the namespace. The members keep running until their certificates "
+            "expire"
+        )
         if name in state.cas.intact:
-            advice = "set replicas to 0, renew or rotate the CA, and start the members again"
-        message = f"Secret {name}: {problem}: {advice}"
+            advice = "Set replicas to 0, renew or rotate the CA, and start the members again"
+        message = f"Secret {name}: {problem}. {advice}"
         yield Blocker("renew certificates", BlockReason.CA_UNUSABLE, message)
 
 
@@ -99,11 +102,7 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
         return
     membership = state.membership
     if membership is None:
-        message = (
-            f"no quorum of members responds{_lost_nodes(state)}, so the operator adds, removes and replaces no member, "
-            "and deletes no data; status.recovery has the ways out"
-        )
-        reason = BlockReason.NO_QUORUM
+        message, reason = _no_quorum(state), BlockReason.NO_QUORUM
         if isinstance(state.observed.etcd.members, Unauthorized):
             message, reason = UNAUTHORIZED, BlockReason.REJECTED_BY_ETCD
         elif _run_with_earlier_cas(state):
@@ -126,6 +125,18 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
     yield from _of_quota(state, membership)
     if isinstance(state.observed.nodes, Unknown):
         yield from _of_nodes(state, membership, state.observed.nodes)
+
+
+def _no_quorum(state: ClusterState) -> str:
+    voters, pods = state.record.voters, state.observed.pods
+    running = sum(name in pods and pods[name].running and not state.observed.lost_node_of(name) for name in voters)
+    numbers = f"{running} of {len(voters)} members {'is' if running == 1 else 'are'} running{_lost_nodes(state)}"
+    # With enough members running, the fault may be between the operator and them.
+    what = "has lost its quorum:" if running < quorum(len(voters)) else "has no quorum that responds, although"
+    return (
+        f"The cluster {what} {numbers}. The operator won't change anything. "
+        f"To see your recovery options, run `kubectl etcd restore {state.identity.name}`."
+    )
 
 
 def _lost_nodes(state: ClusterState) -> str:
@@ -155,7 +166,9 @@ def _of_bootstrap(state: ClusterState) -> Iterator[Blocker]:
         return
     names = ", ".join(entry.name or hex_id(entry.id) for entry in agreed.members)
     first = ", ".join(state.record.voters)
-    message = f"etcd lists {names}, but the first members are {first}: remove any other with etcdctl member remove"
+    message = (
+        f"etcd lists {names}, but the initial members are {first}. Remove the other members with etcdctl member remove"
+    )
     yield Blocker("record the cluster ID", BlockReason.UNMANAGED_MEMBER, message)
 
 
@@ -171,9 +184,9 @@ def _former_member(state: ClusterState, membership: Membership) -> Blocker | Non
         name = member_of(state.identity, entry.peer_urls, state.spec.tls)
         if name is not None and name not in state.observed.pods and state.record.rollback is not None:
             message = (
-                f"the rollback has brought {name} back to etcd's member list, although it was removed. Don't start it, "
-                "because its data may be damaged or newer. Remove it again with etcdctl member remove "
-                f"{hex_id(entry.id)}"
+                f"the rollback has brought {name} back to etcd's member list, although it had been removed. Don't "
+                "start this member, because its data may be damaged or newer than the cluster's. Remove it again "
+                f"with etcdctl member remove {hex_id(entry.id)}"
             )
             return Blocker("change the members", BlockReason.UNMANAGED_MEMBER, message)
     return None
@@ -186,9 +199,9 @@ def _outdated_record(state: ClusterState, membership: Membership) -> Blocker | N
     if not ours:
         return None
     message = (
-        f"etcd lists {ours} with volumes of this cluster, but status.membership doesn't: the status is outdated, "
-        "perhaps because the EtcdCluster was restored from a manifest; add them to status.membership.voters, and don't "
-        "remove them from etcd"
+        f"etcd lists {ours} with volumes of this cluster, but status.membership doesn't. The status is outdated, "
+        "perhaps because the EtcdCluster was restored from a manifest. Add these members to "
+        "status.membership.voters, and don't remove them from etcd"
     )
     return Blocker("change the members", BlockReason.STATUS_LOST, message)
 
@@ -199,9 +212,9 @@ def _unmanaged_member(membership: Membership) -> Blocker:
     )
     first = hex_id(membership.unmanaged[0].id)
     message = (
-        f"etcd has a member that the operator didn't add: {names}. If it is one of this cluster's own "
-        f"members, restore its peer URL with etcdctl member update {first}; otherwise remove it with etcdctl member "
-        f"remove {first}"
+        f"etcd has a member that the operator didn't add: {names}. If it is one of this cluster's own members, "
+        f"restore its peer URL with etcdctl member update {first}. Otherwise remove it with etcdctl member remove "
+        f"{first}"
     )
     return Blocker("change the members", BlockReason.UNMANAGED_MEMBER, message)
 
@@ -239,8 +252,8 @@ def _of_version(state: ClusterState, membership: Membership | None) -> Iterator[
         yield Blocker(f"run etcd {asked}", BlockReason.VERSION_REJECTED, message)
     elif needs_backup(state) and (backup := failed_backup(state)):
         message = (
-            f"still on etcd {accepted}: the backup before the upgrade failed ({backup.meta.name}: {backup.message}); "
-            "it is retried every ten minutes; to upgrade without one, set backup.beforeUpgrade: false"
+            f"still on etcd {accepted}: the backup before the upgrade failed ({backup.meta.name}: {backup.message}). "
+            "The operator retries every ten minutes. To upgrade without a backup, set backup.beforeUpgrade: false"
         )
         yield Blocker(f"run etcd {asked}", BlockReason.VERSION_REJECTED, message)
 
@@ -250,11 +263,11 @@ def _of_volumes(state: ClusterState) -> Iterator[Blocker]:
         return
     for member in state.record.voters:
         if why := volume_mismatch(state, member):
-            way = "set storage.resize: Replace to replace such members one by one, or set the old value"
+            way = "To replace such members one at a time, set storage.resize: Replace. Otherwise revert the change"
             keeps = f"{member} keeps its volume"
             if too_small_for_quota(state.spec_of(member)):
                 keeps += f" and its quota, because {state.spec.etcd.quota} doesn't fit there"
-            yield Blocker(f"resize {member}", BlockReason.VOLUME_REPLACEMENT_REQUIRED, f"{keeps}: {why}; {way}")
+            yield Blocker(f"resize {member}", BlockReason.VOLUME_REPLACEMENT_REQUIRED, f"{keeps}: {why}. {way}")
 
 
 def _of_quota(state: ClusterState, membership: Membership) -> Iterator[Blocker]:
@@ -264,11 +277,11 @@ def _of_quota(state: ClusterState, membership: Membership) -> Iterator[Blocker]:
         if size is not None and pod is not None and state.changed_settings(pod):
             asked = quantity(tuning(state.spec_of(member)).quota)
             why = (
-                f"its quota would be {asked}, but the database has {quantity(size)}: the whole cluster would stop "
-                "accepting writes"
+                f"its quota would be {asked}, but the database size is {quantity(size)}, so the whole cluster would "
+                "stop accepting writes"
             )
-            way = "set a larger etcd.quota or, if it is auto, a larger memory limit or volume"
-            yield Blocker(f"restart {member}", BlockReason.QUOTA, f"{why}; {way}")
+            way = "Set a larger etcd.quota. If the quota is auto, increase the memory limit or the volume size"
+            yield Blocker(f"restart {member}", BlockReason.QUOTA, f"{why}. {way}")
 
 
 def _leaving(state: ClusterState, membership: Membership) -> str | None:
@@ -298,9 +311,9 @@ def _of_nodes(state: ClusterState, membership: Membership, nodes: Unknown) -> It
 def _of_restart(nodes: Unknown) -> Blocker:
     """Report that changed settings can't reach members of which none is ready."""
     message = (
-        "no member is ready, and the changed settings may fix that. The operator can't read nodes "
-        f"({nodes.reason}), so it can't rule out that members still serve on unreachable nodes. If none does, delete "
-        "the Pods"
+        f"no member is ready, and the changed settings may fix that. The operator can't read nodes ({nodes.reason}), "
+        "so it can't rule out that members are still serving on unreachable nodes. If you are sure that no member is "
+        "serving, delete the Pods"
     )
     return Blocker("restart the members", BlockReason.NODES_FORBIDDEN, message)
 
@@ -330,11 +343,14 @@ def _suffices(state: ClusterState, claim: Claim) -> bool:
 def _of_member(state: ClusterState, member: str) -> Iterator[Blocker]:
     pod, claim = state.observed.pods.get(member), state.observed.claims.get(member)
     joining = member in state.record.joining
-    action, out = f"start {member}", "it can't rejoin; the operator replaces it if the other members have a quorum"
+    action, out = (
+        f"start {member}",
+        "The member can't rejoin. The operator will replace it if the other members have a quorum",
+    )
     if claim is None and not joining and not may_bootstrap(state, member) and not state.record.restoring:
-        yield Blocker(action, BlockReason.DATA_LOST, f"claim {member} is gone, and this member's data with it; {out}")
+        yield Blocker(action, BlockReason.DATA_LOST, f"claim {member} is gone, so this member's data is lost. {out}")
     elif pod is not None and pod.problem is not None and pod.problem.cause in {Cause.DATA_LOST, Cause.DATA_CORRUPTED}:
-        yield Blocker(action, _REASON[pod.problem.cause], f"{pod.problem.message}; {out}")
+        yield Blocker(action, _REASON[pod.problem.cause], f"{pod.problem.message}. {out}")
     elif claim is not None and claim.problem is not None and not _suffices(state, claim):
         # If a claim can't be bound, its Pod can't be scheduled either. The claim has the cause.
         what = f"expand {member}" if claim.expanding else action
@@ -346,7 +362,7 @@ def _of_member(state: ClusterState, member: str) -> Iterator[Blocker]:
         yield Blocker(f"let clients reach {member}", BlockReason.INJECTED, message)
     if claim is not None and claim.meta.deleting and state.record.bootstrapped:
         message = (
-            f"claim {member} is being deleted, and its data is deleted when the Pod ends: save it now if no other "
-            "member has it"
+            f"claim {member} is being deleted, and its data will be lost when the Pod stops. If no other member has "
+            "the data, save it now"
         )
         yield Blocker(f"preserve data of {member}", BlockReason.DATA_LOST, message)

@@ -26,7 +26,7 @@ class Emergency(Enum):
     ROLLBACK = "the data was rolled back, and a user has to accept that or restore the cluster"
     DATA_DIFFERS = "the members have different data"
     DATA_IN_DOUBT = "the members may have different data"
-    RESTORE_PREPARING = "an EtcdRestore is being prepared or is paused: let it finish, or delete it"
+    RESTORE_PREPARING = "an EtcdRestore is being prepared or is paused (let it finish, or delete it)"
     RESTORE_STOPPED = "the members are stopped for an EtcdRestore"
     RESTORE_STARTING = "an EtcdRestore is starting the restored members"
     FIRST_RESTORE = "the cluster is being restored"

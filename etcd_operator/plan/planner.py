@@ -215,5 +215,5 @@ def _manage(state: ClusterState) -> Plan:
     if against:
         return Plan(Action.BLOCKED, against[0].message, state.record, blocked=against, requeue_after=REQUEUE_STABLE)
     return wait_for_members(state) or Plan(
-        Action.STABLE, "everything is as specified", state.record, requeue_after=REQUEUE_STABLE
+        Action.STABLE, "the cluster matches its spec", state.record, requeue_after=REQUEUE_STABLE
     )

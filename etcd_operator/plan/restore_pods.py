@@ -40,7 +40,7 @@ def next_step(state: ClusterState, body: Json, pod: RestorePod | None) -> Step |
     if not is_built_from(pod, body):
         return deletion(state, pod, f"the settings of Pod {name} have changed")
     if pod.meta.deleting or _may_retry(state, pod) or is_on_lost_node(state, pod):
-        return deletion(state, pod, f"Pod {name} tries again")
+        return deletion(state, pod, f"retrying Pod {name}")
     return None
 
 

@@ -50,7 +50,7 @@ def _stops(state: ClusterState) -> Iterator[Step]:
     for name, pod in sorted(state.observed.pods.items()):
         may_run = HELD not in pod.meta.annotations or pod.node is not None
         if name in record.held and may_run and not pod.meta.deleting and not claim_terminating(state, name):
-            yield Delete(Kind.POD, pod.meta, f"{name} stops, because its data may be newer than that of the quorum")
+            yield Delete(Kind.POD, pod.meta, f"stopping {name}, because its data may be newer than the quorum's data")
         elif (
             pod.receives_traffic and not pod.meta.deleting and (record.rolled_back or name in (*record.held, *lacking))
         ):

@@ -97,6 +97,6 @@ def _slots_at(schedule: str, time_zone: str, minute: datetime) -> tuple[datetime
 
 def _no_time(schedule: str, field: str) -> ScheduleError:
     return ScheduleError(
-        f'backup.schedule "{schedule}" names no time at which a backup could start: check its {field}, and write five '
-        'cron fields, such as "0 * * * *" for every hour'
+        f'backup.schedule "{schedule}" never matches a time at which a backup could start. Check its {field}, and use '
+        'five cron fields, such as "0 * * * *" for every hour'
     )

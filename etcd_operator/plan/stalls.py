@@ -72,8 +72,8 @@ def _finalizers(observed: Observation) -> Iterator[str]:
     for kind, meta in ((kind, each.meta) for kind, objects in kinds.items() for each in objects):
         if meta.deleting and (foreign := sorted(set(meta.finalizers) - _KUBERNETES_FINALIZERS)):
             yield (
-                f"the deletion of {kind} {meta.name} waits for the finalizer {', '.join(foreign)}: repair its "
-                "controller, or remove it from metadata.finalizers"
+                f"the deletion of {kind} {meta.name} is waiting for the finalizer {', '.join(foreign)}. Fix the "
+                "finalizer's controller, or remove the finalizer from metadata.finalizers"
             )
 
 
@@ -89,8 +89,9 @@ def _unreachable(observed: Observation) -> Iterator[str]:
     ]
     if tried:
         yield (
-            f"Kubernetes reports etcd as ready, but the operator has asked {', '.join(tried)}: let NetworkPolicies and "
-            f"service meshes admit the operator's Pods to the ports {CLIENT_PORT} and {METRICS_PORT}"
+            f"Kubernetes reports etcd as ready, but the operator can't reach {', '.join(tried)}. Make sure that "
+            f"NetworkPolicies and service meshes let the operator's Pods connect to the ports {CLIENT_PORT} and "
+            f"{METRICS_PORT}"
         )
 
 
@@ -102,16 +103,16 @@ def _members(observed: Observation) -> Iterator[str]:
         yield f"check that NetworkPolicies let members use DNS and reach each other at port {PEER_PORT}"
     for name, helper in sorted({**observed.restore_pods, **observed.volume_pods}.items()):
         if helper.ended is None:
-            yield f"Pod {name} has not ended: kubectl logs --all-containers {name} shows what it is doing"
+            yield f"Pod {name} hasn't finished. To see what it is doing, run kubectl logs --all-containers {name}"
 
 
 def _activity(observed: Observation, pod: Pod) -> str:
     if pod.meta.deleting:
-        return f"its Pod was deleted, and node {pod.node} has not reported its end"
+        return f"its Pod was deleted, but node {pod.node} hasn't confirmed that the Pod stopped"
     if pod.start_check_running:
-        return "its start check waits for the other members"
+        return "its start check is waiting for the other members"
     if not pod.running:
-        return "etcd has not started: kubectl describe pod has the events"
+        return "etcd has not started (see the events in kubectl describe pod)"
     view = observed.etcd.views.get(pod.member)
     answer = None if view is None else view.agreed
-    return f"etcd runs, but a read fails ({answer.reason})" if isinstance(answer, Unknown) else "etcd isn't ready"
+    return f"etcd is running, but reads fail ({answer.reason})" if isinstance(answer, Unknown) else "etcd isn't ready"

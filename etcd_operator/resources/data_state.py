@@ -36,11 +36,11 @@ class DataState(StrEnum):
 _MEANINGS = {
     DataState.DAMAGED: "its data differs from the data of the trusted majority",
     DataState.DISPUTED: "the members had different data, and it is unknown whose data is right",
-    DataState.UNVERIFIED: "etcd has reported that the members differ, and their hashes weren't compared since",
+    DataState.UNVERIFIED: "etcd has reported that the members differ, and their hashes haven't been compared since",
     DataState.REMOVED: "its member was removed from the cluster",
     DataState.OUTDATED: "its data is from an earlier time",
     DataState.MAY_BE_NEWER: "it may have the writes that a rollback has undone",
-    DataState.SUPERSEDED: "it may have the writes that a user gave up by accepting a rollback, and has no later ones",
+    DataState.SUPERSEDED: "it may have the writes that were given up by accepting a rollback, but no later writes",
 }
 
 BY_HASH = frozenset({DataState.DAMAGED, DataState.DISPUTED})

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import structlog
 
+from etcd_operator.api.conditions import blocker_text
 from etcd_operator.kube.errors import KubeError
 from etcd_operator.resources.kinds import Kind
 
@@ -56,7 +57,7 @@ def _blocked_events(cluster: Cluster, blocked: Iterable[Blocker]) -> list[Event]
     """Return an event for each entry of `blocked` that isn't in the saved status."""
     known = {(block["action"], block["reason"]) for block in cluster.status.get("plan", {}).get("blocked", ())}
     return [
-        Event("Warning", str(block.reason), "Blocked", f"can't {block.action}: {block.message}")
+        Event("Warning", str(block.reason), "Blocked", blocker_text(block.action, block.message))
         for block in blocked
         if (block.action, str(block.reason)) not in known
     ]

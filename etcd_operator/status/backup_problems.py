@@ -52,7 +52,7 @@ def blocked_backups(observed: Observation, backups: Sequence[Backup], *, missed:
         ended = backup.finished or backup.meta.deleting or backup.check is not None
         has_problem = backup.message and not backup.message.startswith("waits for ")
         if has_problem and not ended and (missed or observed.at - backup.created >= BLOCKED_AFTER):
-            yield Reason.BACKUP_BLOCKED, f"{backup.meta.name} can't go on: {explained(backup)}"
+            yield Reason.BACKUP_BLOCKED, f"{backup.meta.name} is stuck: {explained(backup)}"
 
 
 def restore_problems(observed: Observation, backups: Sequence[Backup]) -> Iterator[tuple[Reason, str]]:
@@ -61,7 +61,7 @@ def restore_problems(observed: Observation, backups: Sequence[Backup]) -> Iterat
     if check.earlier:
         yield Reason.EARLIER_BACKUPS, earlier_backups(observed, backups)
     if check.restore_problem:
-        yield Reason.NOT_RESTORABLE, f"a restore without a path wouldn't take the last backup: {check.restore_problem}"
+        yield Reason.NOT_RESTORABLE, f"a restore without a path wouldn't use the latest backup: {check.restore_problem}"
 
 
 def unchecked_store(backups: Sequence[Backup]) -> Iterator[tuple[Reason, str]]:

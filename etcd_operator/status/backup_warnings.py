@@ -40,7 +40,7 @@ def backup_warnings(observed: Observation) -> dict[WarningReason, str]:
 
 def _other_keys(count: int) -> str:
     return (
-        f"{count} backups are encrypted for none of the current encryption.recipients: keep the earlier private keys "
+        f"{count} backups are encrypted for none of the current encryption.recipients. Keep the earlier private keys "
         "until these backups have expired, and test the new key with `etcd-backup verify --identity`"
     )
 
@@ -49,7 +49,7 @@ def _missed(last: Backup, outlook: Outlook) -> str:
     """Return the warning. It has no number, because each new message is an event."""
     if not outlook.missed or last.saved_at is None:
         return ""
-    return f"times of the schedule have passed without a backup since {timestamp(last.saved_at)}: see BackupHealthy"
+    return f"scheduled backups have been missed since {timestamp(last.saved_at)}. See the BackupHealthy condition"
 
 
 def _retention(outlook: Outlook) -> str:
@@ -58,7 +58,10 @@ def _retention(outlook: Outlook) -> str:
     when = f"with the first backup {GRACE_HOURS} hours after the next one"
     if outlook.next is not None and outlook.deleted_by is not None:
         when = f"at {timestamp(outlook.deleted_by)}, after the backup of {timestamp(outlook.next)} has marked them"
-    return f"backup.retention will delete {outlook.expiring} backups {when}: to keep them, raise it before then"
+    return (
+        f"backup.retention will delete {outlook.expiring} backups {when}. To keep them, increase the retention before "
+        "then"
+    )
 
 
 def _differing(observed: Observation, backups: tuple[Backup, ...]) -> str:
@@ -75,8 +78,8 @@ def _differing(observed: Observation, backups: tuple[Backup, ...]) -> str:
     listed = observed.etcd.members
     current = found if isinstance(listed, Unknown) else {hex_id(each.id) for each in listed.members}
     return "; ".join(
-        f"{names.get(member, member)} had other data than the majority when {name} was taken, and its clients may read "
-        "wrong values: delete its PersistentVolumeClaim, then its Pod, and the operator replaces it"
+        f"{names.get(member, member)} had different data from the majority when {name} was taken, so its clients may "
+        "read wrong values. To have the operator replace the member, delete its PersistentVolumeClaim, then its Pod"
         for member, name in found.items()
         if member in current
     )
@@ -85,4 +88,7 @@ def _differing(observed: Observation, backups: tuple[Backup, ...]) -> str:
 def _not_compared(last: Backup) -> str:
     if last.agreeing != ():
         return ""
-    return f"the source of {last.meta.name} couldn't be compared with another voter: check that backup Pods reach all"
+    return (
+        f"the source of {last.meta.name} couldn't be compared with another voter. Check that backup Pods can reach "
+        "all members"
+    )

@@ -59,7 +59,7 @@ def backup_health(observed: Observation) -> BackupHealth:
     """Judge the cluster's backups."""
     settings, backups = observed.cluster.spec.backup, observed.backups
     if settings is None:
-        message = "spec.backup is not set: a lost cluster can't be restored"
+        message = "spec.backup is not set, so a lost cluster can't be restored"
         return BackupHealth(None, None, healthy=False, reason=Reason.NO_BACKUP_SETTINGS, message=message)
     if isinstance(backups, Unknown):
         message = f"EtcdBackups can't be read: {backups.reason}"
@@ -68,7 +68,7 @@ def backup_health(observed: Observation) -> BackupHealth:
         message = f"EtcdBackupStore {settings.store_name} can't be read: {observed.backup_store.reason}"
         return BackupHealth(None, None, healthy=None, reason=Reason.BACKUPS_UNREADABLE, message=message)
     if observed.backup_store is None:
-        message = f"there is no EtcdBackupStore {settings.store_name}: create it, or correct backup.storeName"
+        message = f"there is no EtcdBackupStore {settings.store_name}. Create the store, or correct backup.storeName"
         return BackupHealth(None, None, healthy=False, reason=Reason.STORE_NOT_FOUND, message=message)
     backups = in_store(observed, backups)
     backups = tuple(each for each in backups if each.saved_at is None or each.saved_at < observed.at + CLOCK_TOLERANCE)
@@ -131,7 +131,7 @@ def _no_backup(observed: Observation, settings: BackupSettings) -> str:
         return (
             f"the backups in {settings.store_name} are from before the restore, and the restored cluster has none yet"
         )
-    return f"the complete EtcdBackups are in another store than {settings.store_name}, or have a time in the future"
+    return f"the complete EtcdBackups are in a store other than {settings.store_name}, or have a time in the future"
 
 
 def _test_problems(
@@ -183,5 +183,5 @@ def _saved(backup: Backup) -> datetime:
 
 
 def _message(last: Backup | None, last_tested: Backup | None) -> str:
-    ages = [("the last backup", last), ("the last one that passed a restore test", last_tested)]
+    ages = [("the last backup", last), ("the last backup that passed a restore test", last_tested)]
     return ", ".join(f"{what} is from {timestamp(each.saved_at)}" for what, each in ages if each and each.saved_at)

@@ -30,7 +30,7 @@ def _low_memory_of_pods(observed: Observation) -> str | None:
         if limit and quota and limit != requested_limit(observed.cluster.spec) and limit < 2 * quota:
             return (
                 f"Pod {name} has a memory limit of {quantity(limit)} that isn't in the spec, usually from a "
-                f"LimitRange, and a quota of {quantity(quota)}: a full database does not fit; set "
+                f"LimitRange. With a quota of {quantity(quota)}, a full database does not fit in memory. Set "
                 f"resources.limits.memory to {quantity(2 * quota)}, or etcd.quota to {quantity(limit // 2)}"
             )
     return None
@@ -52,8 +52,8 @@ def almost_full(observed: Observation) -> str | None:
         quota = admitted.quota(observed.pods[name].admitted) if name in observed.pods else None
         if quota and not isinstance(view.status, Unknown) and 100 * view.status.db_size >= ALMOST_FULL * quota:
             return (
-                f"the database has reached {ALMOST_FULL}% of the quota of {quantity(quota)}, at which etcd stops "
-                "accepting writes: delete keys, compact and defragment, or set a larger etcd.quota or, if it is auto, "
-                "a larger storage.size or memory limit (status.defaultedSettings says which)"
+                f"the database has reached {ALMOST_FULL}% of the quota of {quantity(quota)}. When it is full, etcd "
+                "stops accepting writes. Delete keys, compact and defragment, or set a larger etcd.quota. If the "
+                "quota is auto, increase storage.size or the memory limit (status.defaultedSettings says which)"
             )
     return None

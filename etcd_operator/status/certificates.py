@@ -79,8 +79,9 @@ def _confirmation(observed: Observation, cas: Authorities) -> str | None:
         return None
     cluster, ca = observed.cluster, cas.intact[ca_names(observed)[CLIENT]]
     return (
-        "the Secrets of applications have changed. Once all applications have reloaded theirs, confirm with: kubectl "
-        f"-n {cluster.namespace} annotate --overwrite etcdcluster {cluster.meta.name} {RETIRE_CA}={ca.rotation_id}"
+        "the applications' Secrets have changed. Once all applications have reloaded their Secret, confirm with: "
+        f"kubectl -n {cluster.namespace} annotate --overwrite etcdcluster {cluster.meta.name} "
+        f"{RETIRE_CA}={ca.rotation_id}"
     )
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.conditions import WAITING_ACTIONS, Action, ConditionType, Reason
+from etcd_operator.api.conditions import WAITING_ACTIONS, Action, ConditionType, Reason, blocker_text
 from etcd_operator.api.times import duration_text, timestamp
 from etcd_operator.etcd.client import CORRUPT, NO_SPACE
 from etcd_operator.etcd.quorum import quorum
@@ -108,9 +108,9 @@ def _served(observed: Observation, state: Health) -> tuple[str, Reason, str]:
     if answering and all(view.connection_problem for view in answering):
         return FALSE, Reason.CONNECTIONS_FAIL, _failing_connections(observed)
     if CORRUPT in observed.etcd.alarms:
-        return FALSE, Reason.ALARM, f"{_raised(CORRUPT)}: it accepts neither reads nor writes"
+        return FALSE, Reason.ALARM, f"{_raised(CORRUPT)}, and accepts neither reads nor writes"
     if NO_SPACE in observed.etcd.alarms:
-        return FALSE, Reason.ALARM, f"{_raised(NO_SPACE)}: it accepts only reads and deletions"
+        return FALSE, Reason.ALARM, f"{_raised(NO_SPACE)}, and accepts only reads and deletes"
     return TRUE, Reason.SERVING, "a quorum is healthy, and the client Service has ready members"
 
 
@@ -120,8 +120,8 @@ def _failing_connections(observed: Observation) -> str:
     if not found:
         return ""
     return (
-        f"new connections to {', '.join(sorted(found))} fail, although existing ones work: {found[min(found)]}. "
-        "Check the certificates, and the log of etcd"
+        f"new connections to {', '.join(sorted(found))} fail, although existing connections work: "
+        f"{found[min(found)]}. Check the certificates and etcd's log"
     )
 
 
@@ -144,7 +144,10 @@ def _has_quorum(observed: Observation, plan: Plan, state: Health) -> _Finding:
 def _counted(state: Health) -> str:
     if state.agreed and state.failure_tolerance < 0:
         # A voter counts for the quorum before it serves clients, and also if the operator can't reach it.
-        return f"a quorum of the {state.voters} voters has confirmed a read, but not all of it responds to the operator"
+        return (
+            f"a quorum of the {state.voters} voters has confirmed a read, but some of these voters don't respond to "
+            "the operator"
+        )
     return f"{state.healthy} of {state.voters} voters healthy, quorum is {quorum(state.voters)}"
 
 
@@ -203,7 +206,7 @@ def _blocked(observed: Observation, blocked: tuple[Blocker, ...]) -> _Finding:
     kind = ConditionType.BLOCKED
     if blocked:
         first, more = blocked[0], len(blocked) - 1
-        message = f"can't {first.action}: {first.message}" + (
+        message = blocker_text(first.action, first.message) + (
             f" (and {more} more, see status.plan.blocked)" if more else ""
         )
         return _Finding(kind, TRUE, first.reason, message)
@@ -220,7 +223,7 @@ def _backup_healthy(observed: Observation) -> _Finding:
 def _rolled_back(observed: Observation, plan: Plan) -> _Finding:
     kind, rollback = ConditionType.DATA_ROLLED_BACK, plan.record.rollback
     if rollback is None:
-        return _Finding(kind, FALSE, Reason.NO_ROLLBACK, "no quorum has returned a lower revision than before")
+        return _Finding(kind, FALSE, Reason.NO_ROLLBACK, "no rollback has been detected")
     if rollback.accepted_at is None:
         return _Finding(kind, TRUE, Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback))
     message = (

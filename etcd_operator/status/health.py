@@ -91,7 +91,7 @@ def member_phase(observed: Observation, name: str) -> tuple[str, str]:
     if pod is None or not pod.running or pod.problem is not None:
         return _without_process(observed, name)
     if view is None:
-        return "Unknown", "not asked: the operator has no client certificate yet"
+        return "Unknown", "not checked: the operator has no client certificate yet"
     if view.reads_ok and isinstance(view.status, Unknown):
         return "Starting", "it votes, but doesn't serve clients yet"
     answer = view.status if isinstance(view.status, Unknown) else view.agreed
@@ -117,11 +117,14 @@ def _serves(observed: Observation, name: str) -> bool:
 def _without_process(observed: Observation, name: str) -> tuple[str, str]:
     pod, lost_node = observed.pods.get(name), observed.node_of_missing_pod(name)
     if name in observed.cluster.record.held:
-        return "Stopped", "its data may be newer than that of the quorum"
+        return "Stopped", "its data may be newer than the quorum's data"
     if pod is None and not observed.cluster.spec.replicas:
         return "Stopped", ""
     if lost_node is not None:
-        return "PodMissing", f"no new Pod while node {lost_node.name} is lost: etcd may still run there"
+        return (
+            "PodMissing",
+            f"the Pod isn't recreated while node {lost_node.name} is lost, because etcd may still be running there",
+        )
     if pod is None:
         return "PodMissing", "no Pod"
     return ("Starting", "") if pod.problem is None else ("Blocked", f"{pod.problem.cause}: {pod.problem.message}")

@@ -18,7 +18,7 @@ def fragmented(observed: Observation) -> str | None:
     cluster = observed.cluster
     settings, last = cluster.spec.maintenance, cluster.record.maintenance.round
     if last is not None and last.failure:
-        return f"the last defragmentation has failed: {last.failure}"
+        return f"the last defragmentation failed: {last.failure}"
     if settings is not None and (settings.window is not None or len(cluster.record.voters) > 1):
         return None
     percent = DEFRAG_ABOVE_PERCENT if settings is None else settings.defrag_above_percent
@@ -27,10 +27,12 @@ def fragmented(observed: Observation) -> str | None:
     if not any(is_fragmented(size, in_use, percent=percent) for size, in_use in sizes):
         return None
     way = (
-        "set spec.maintenance" if settings is None else "a single member restarts only in a maintenance.window: set one"
+        "Set spec.maintenance"
+        if settings is None
+        else "A single member restarts only in a maintenance window. Set maintenance.window"
     )
     return (
-        f"more than {percent}% of the database is free space: {way}, or defragment once with kubectl -n "
+        f"more than {percent}% of the database is free space. {way}, or defragment once with kubectl -n "
         f'{cluster.namespace} annotate --overwrite etcd {cluster.meta.name} {DEFRAGMENT}="$(date +%s)"'
     )
 

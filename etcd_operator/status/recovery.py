@@ -1,4 +1,4 @@
-"""Builds `status.recovery`: what survives of a cluster that is lost, the ways out, and the manifest for each.
+"""Builds `status.recovery`: what survives of a cluster that is lost, the recovery options, and the manifest for each.
 
 It only reports. The operator never restores without being asked.
 """
@@ -42,8 +42,9 @@ def recovery(observed: Observation, plan: Plan, memory: LastKnownState) -> Json 
     message, cluster_id = f"A deleted EtcdCluster has left {left}.\n", earlier_cluster_id(observed)
     if cluster_id is None:
         way = (
-            "They have no label with the cluster ID. To restore from one, apply an EtcdRestore with volumes.claimName. "
-            'If the ID is unknown, set both IDs to "0": its status then shows the one on the volume.'
+            "These claims have no label with the cluster ID. To restore from one of them, apply an EtcdRestore with "
+            'volumes.claimName. If you don\'t know the ID, set both IDs to "0". The status of the EtcdRestore then '
+            "shows the ID on the volume."
         )
         return {"plan": f"{message}1. {way}\n"}
     way = "Restore from these volumes (status.recovery.fromVolumes)."
@@ -67,17 +68,18 @@ def _without_quorum(observed: Observation, cluster_id: str, memory: LastKnownSta
     unusable = {name for name in left if _state(observed, name) in ONLY_IF_NAMED}
     ways: list[str] = []
     if len(good) >= needed:
-        ways.append(f"Bring {nodes or 'the members'} back: nothing is lost.")
+        ways.append(f"Bring {nodes or 'the members'} back. No data is lost.")
     if left - unusable - away.keys():
-        first = f"Switch {nodes} off, and restore" if nodes else "Restore"
+        first = f"Power off {nodes}, and restore" if nodes else "Restore"
         whole = len([name for name in good if name not in away]) >= needed
-        loss = "nothing is lost" if whole else "the last writes are lost if only the other members had them"
-        ways.append(f"{first} from the volumes (status.recovery.fromVolumes): {loss}.")
+        loss = "No data is lost" if whole else "The most recent writes are lost if they hadn't reached these volumes"
+        ways.append(f"{first} from the volumes (status.recovery.fromVolumes). {loss}.")
     elif left - unusable:
         ways.append(f"Bring {nodes} back, and restore from the volumes (status.recovery.fromVolumes).")
     elif left:
         ways.append(
-            "Restore from a volume whose data may be wrong (status.recovery.fromVolumes): add its name as claimName."
+            "Restore from a volume whose data may be wrong (status.recovery.fromVolumes). Add the volume's name as "
+            "claimName."
         )
     comment = "" if left - unusable else f"\n    # claimName: {' or '.join(sorted(left))}"
     fields = {"fromVolumes": _from_volumes(observed, cluster_id, comment)} if left else {}
@@ -91,14 +93,17 @@ def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
     newer = [name for name in candidates(cluster, rollback) if not _why_gone(observed, name)]
     if newer:
         ways.append(
-            f"Restore from the volume of {' or '.join(newer)} (status.recovery.fromVolumes): the missing writes return "
-            "if it has them, and those made after the rollback are lost. If it is no newer, the operator takes the "
-            "best of the others."
+            f"Restore from the volume of {' or '.join(newer)} (status.recovery.fromVolumes). If that volume has the "
+            "missing writes, they are recovered, and the writes made after the rollback are lost. If that volume "
+            "isn't newer, the operator uses the most up-to-date of the other volumes."
         )
         comment = f"  # {' or '.join(newer)}, if it is newer"
         fields["fromVolumes"] = _from_volumes(observed, cluster_id, comment)
     way, from_backup = _backup_way(observed, cluster_id)
-    ways += [way, f"Go on from revision {rollback.found}: {accept_command(cluster, rollback)}"]
+    ways += [
+        way,
+        f"Accept the data loss, and continue from revision {rollback.found}: {accept_command(cluster, rollback)}",
+    ]
     seen = f"Before the rollback, {rollback.member} had reported revision {rollback.expected}."
     lines = [f"{what_happened(cluster, rollback)}.", seen]
     return {"plan": _text(lines, ways), **fields, **from_backup}
@@ -107,10 +112,10 @@ def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
 def _backup_way(observed: Observation, cluster_id: str) -> tuple[str, Json]:
     backup = _newest_backup(observed, cluster_id)
     if backup is None or backup.saved_at is None:
-        return "No EtcdBackup of this cluster is known. `etcd-backup list` shows the backups in a store.", {}
+        return "No EtcdBackup of this cluster is known. To list the backups in a store, run `etcd-backup list`.", {}
     way = (
-        f"Restore the backup of {timestamp(backup.saved_at)} (status.recovery.fromBackup): all writes after "
-        f"revision {backup.revision} are lost."
+        f"Restore the backup of {timestamp(backup.saved_at)} (status.recovery.fromBackup). All writes after revision "
+        f"{backup.revision} are lost."
     )
     return way, {"fromBackup": _from_backup(observed, cluster_id, backup)}
 

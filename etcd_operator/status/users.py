@@ -87,12 +87,12 @@ def _user(observed: Observation, store: AuthStore, user: User, *, waits: bool) -
 def _conflict(observed: Observation, user: User) -> str:
     secret = observed.secrets[name := secret_of(user.meta.name)]
     if secret.meta.deleting:
-        return f"Secret {name} is being deleted: a new one follows when its finalizers are removed"
+        return f"Secret {name} is being deleted. The operator will create a new Secret once the finalizers are removed"
     if secret.meta.owner != user.meta.uid:
-        return f"Secret {name} doesn't belong to this EtcdUser: delete it to get new credentials"
+        return f"Secret {name} doesn't belong to this EtcdUser. Delete the Secret to get new credentials"
     return (
-        f"Secret {name} names a user with roles that aren't the operator's: delete the Secret to get new credentials, "
-        "and revoke that user with etcdctl user delete"
+        f"Secret {name} names a user with roles that the operator doesn't manage. Delete the Secret to get new "
+        "credentials, and revoke that user with etcdctl user delete"
     )
 
 
@@ -118,8 +118,8 @@ def _unmanaged_client(observed: Observation) -> str | None:
     if is_as_asked or not is_foreign(store, client, CLIENT_ROLE):
         return None
     return (
-        f"auth.defaultClient is {settings.default_client}, but the operator didn't create etcd's user {client}, so it "
-        f"keeps its roles. To apply the field: etcdctl user delete {client}"
+        f"auth.defaultClient is {settings.default_client}, but the operator didn't create etcd's user {client}, so "
+        f"that user keeps its roles. To apply the setting, run etcdctl user delete {client}"
     )
 
 
@@ -133,6 +133,6 @@ def _bypassable(observed: Observation) -> str | None:
     if oldest is None:
         return None
     return (
-        f"with etcd {oldest}, clients can get around their permissions, fixed in {ENFORCES_PERMISSIONS[oldest.minor]}: "
-        f"set version to {NEWEST[oldest.minor]}"
+        f"with etcd {oldest}, clients can bypass their permissions, fixed in {ENFORCES_PERMISSIONS[oldest.minor]}. "
+        f"Set version to {NEWEST[oldest.minor]}"
     )

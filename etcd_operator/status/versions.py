@@ -23,5 +23,5 @@ def known_defect(observed: Observation) -> str | None:
     """Return the most serious defect of the oldest release that has one, and the version to set."""
     for version in releases_in_use(observed):
         for defect in defects_of(version):
-            return f"with etcd {version} {defect.what}, fixed in {defect.fixed}: set version to {NEWEST[version.minor]}"
+            return f"with etcd {version} {defect.what}, fixed in {defect.fixed}. Set version to {NEWEST[version.minor]}"
     return None

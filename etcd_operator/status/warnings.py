@@ -64,15 +64,15 @@ def _ignored_restore(observed: Observation) -> str | None:
     if wanted is None or not record.accepts_clients or record.former_clusters:
         return None
     path = wanted.path or f"{observed.cluster.namespace}/{observed.cluster.meta.name}"
-    way = "to restore it and lose all later writes, apply an EtcdRestore"
+    way = "To restore that backup and lose all later writes, apply an EtcdRestore"
     if record.restore is None:
         was_missing = wanted.path is None or record.no_backup_at == f"{wanted.store_name}/{path}"
         if wanted.if_missing is IfMissing.START_EMPTY and was_missing:
             return None
-        return f"bootstrap.restore has no effect, because the cluster has started without a backup: {way}"
+        return f"bootstrap.restore has no effect, because the cluster has started without a backup. {way}"
     if path == record.restore.requested_path:
         return None
-    return f"the cluster has started from {record.restore.path}, not from {path}: {way}"
+    return f"the cluster has started from {record.restore.path}, not from {path}. {way}"
 
 
 def _missing_user(observed: Observation) -> str | None:
@@ -81,8 +81,9 @@ def _missing_user(observed: Observation) -> str | None:
         return None
     user = restore.missing_user
     return (
-        f"authentication is enabled, and the restored etcd has no user {user}, which the client certificate names: "
-        f"applications can't read or write until you run etcdctl user add {user} --no-password, and grant it its roles"
+        f"authentication is enabled, but the restored etcd has no user {user}, which is the name in the client "
+        f"certificate. Applications can't read or write until you run etcdctl user add {user} --no-password, and "
+        "grant that user its roles"
     )
 
 
@@ -92,8 +93,8 @@ def _old_members(observed: Observation) -> str | None:
     if not places:
         return None
     return (
-        f"members of a replaced cluster may still run: {', '.join(places)}. They can't acknowledge writes, but clients "
-        "that are still connected to them may read old data: restart those clients, or switch the nodes off"
+        f"members of a replaced cluster may still run: {', '.join(places)}. They can't acknowledge writes, but "
+        "clients that are still connected to them may read stale data. Restart those clients, or power off the nodes"
     )
 
 
@@ -102,8 +103,10 @@ def _unused_volumes(observed: Observation) -> str | None:
     record = observed.cluster.record
     labels = (claim.meta.labels.get(CLUSTER_UID, "") for claim in observed.kept_claims.values())
     found = [
-        f"the volumes of the replaced cluster {uid.partition('.')[2]} are kept, and an EtcdRestore from them undoes "
-        f"the restore. To delete them: kubectl -n {observed.cluster.namespace} delete pvc -l {CLUSTER_UID}={uid}"
+        (
+            f"the volumes of the replaced cluster {uid.partition('.')[2]} are kept, so you can undo the restore. To "
+            f"delete them, run: kubectl -n {observed.cluster.namespace} delete pvc -l {CLUSTER_UID}={uid}"
+        )
         for uid in sorted(set(filter(is_replaced, labels)))
     ]
     used = record.named if record.in_place is None else record.named | record.in_place.other.named
@@ -137,7 +140,7 @@ def _of_removed_members(observed: Observation, used: Container[str]) -> Iterator
     }
     if kept and cluster.spec.storage.when_scaled is WhenScaled.DELETE:
         for name, state in kept.items():
-            why = "the remaining members weren't shown to have the same data"
+            why = "the operator couldn't verify that the remaining members have the same data"
             why = why if state is None or state is DataState.REMOVED else state.meaning
             yield f"the claim of the removed member {name} is kept: {why}"
         yield f"after you have checked the data, run kubectl -n {cluster.namespace} delete pvc {' '.join(kept)}"
@@ -157,9 +160,9 @@ def _spread_warning(observed: Observation) -> str | None:
         place = single_point_of_failure(places)
         if place is not None and free and survives_loss(len(places), ceil(len(places) / len(free))):
             return (
-                f"{places.count(place)} of {len(places)} voters run {kind} {place}: if it fails, the cluster loses "
-                f"quorum. Members can be spread over {len(free)} {kind.split()[1]}s: when all are healthy, delete one "
-                "member's PersistentVolumeClaim, then its Pod, and the operator replaces it"
+                f"{places.count(place)} of {len(places)} voters run {kind} {place}. If it fails, the cluster loses "
+                f"quorum. Members can be spread over {len(free)} {kind.split()[1]}s. To move a member, wait until all "
+                "members are healthy, then delete that member's PersistentVolumeClaim and then its Pod"
             )
     return None
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from etcd_operator.api.conditions import blocker_text
 from kubectl_etcd.clusters import condition
 
 if TYPE_CHECKING:
@@ -57,7 +58,7 @@ class Finding(NamedTuple):
 def findings(health: Health) -> list[Finding]:
     """Return what the operator reports, and what it hasn't seen yet."""
     blocked = [
-        _known(each["reason"], f"can't {each['action']}: {each['message']}", urgent=True)
+        _known(each["reason"], blocker_text(each["action"], each["message"]), urgent=True)
         for each in health.status.get("plan", {}).get("blocked", ())
         if not _is_over(health, each["reason"])
     ]

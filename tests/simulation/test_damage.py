@@ -74,7 +74,7 @@ def test_a_restore_never_takes_the_damaged_volume(victim, is_deleted):
         after(cluster, ("delete cluster", "background"), "settle", "create cluster", "settle")
     after(cluster, ("restore", "printed"), "settle")
     status = restore_status(cluster)
-    assert (status["phase"], status["lost"]) == ("Complete", "possibly the last writes")
+    assert (status["phase"], status["lost"]) == ("Complete", "possibly the most recent writes")
     assert status["source"]["claimName"] != damaged
 
 
@@ -90,7 +90,7 @@ def test_an_outdated_volume_does_not_count_toward_the_majority():
     cluster = after(new_cluster(), "copy", ("wait", 1), *[("hours", 2), ("wait", 2)] * 2, ("slow", 2), ("write", 3))
     after(cluster, ("node off", 0), ("put one back", 1), "settle", ("restore", "printed"), "settle")
     assert restore_status(cluster)["phase"] == "Restoring"
-    assert f"{cluster.world.members[0]} may have the last writes" in restore_status(cluster)["message"]
+    assert f"{cluster.world.members[0]} may have the most recent writes" in restore_status(cluster)["message"]
     after(cluster, "heal", "settle")
     assert (restore_status(cluster)["phase"], restore_status(cluster)["lost"]) == ("Complete", "nothing")
 

@@ -108,10 +108,10 @@ def _idle(job: Json, pods: Sequence[Json], now: datetime) -> str:
     if created is None or now - datetime.fromisoformat(created) < _STARTS_WITHIN:
         return ""
     if job.get("spec", {}).get("suspend"):
-        return f"Job {job['metadata']['name']} is suspended: resume it, or let its queue admit it"
+        return f"Job {job['metadata']['name']} is suspended. Resume the Job, or let its queue admit it"
     if any(pod.get("spec", {}).get("nodeName") for pod in pods):
         return ""
-    return f"Job {job['metadata']['name']} has no Pod on a node: check the Job controller and the scheduler"
+    return f"Job {job['metadata']['name']} has no Pod on a node. Check the Job controller and the scheduler"
 
 
 async def _find(kube: Kube, kind: Kind, namespace: str, name: str) -> Json | None:

@@ -80,8 +80,8 @@ def _start(observed: BackupObservation, agent: OperatorImage) -> BackupPlan:
     if uid is not None and (cluster is None or cluster.meta.uid != uid):
         folder = f"{observed.namespace}/{name}/{uid}"
         why = (
-            f"its EtcdCluster {name} (UID {uid}) was deleted: if this backup was taken, it is "
-            f"{folder}/{observed.backup.meta.name}; `etcd-backup list {folder}` shows all"
+            f"its EtcdCluster {name} (UID {uid}) was deleted. If this backup was taken, its path is "
+            f"{folder}/{observed.backup.meta.name}. To list the backups, run `etcd-backup list {folder}`"
         )
         return BackupPlan(BackupPhase.COMPLETE if "path" in observed.status else BackupPhase.FAILED, why)
     if cluster is None or cluster.spec.backup is None or observed.store is None:
@@ -89,7 +89,7 @@ def _start(observed: BackupObservation, agent: OperatorImage) -> BackupPlan:
     if why := next(_unready(observed, cluster), ""):
         return BackupPlan(BackupPhase.WAITING, why)
     body = _job(observed, agent)
-    create = Create(Kind.JOB, body["metadata"]["name"], body, f"{observed.backup.meta.name} is to be saved")
+    create = Create(Kind.JOB, body["metadata"]["name"], body, f"starting the backup {observed.backup.meta.name}")
     return BackupPlan(BackupPhase.SAVING, "", (create,))
 
 
@@ -110,10 +110,10 @@ def _missing(observed: BackupObservation) -> str:
     if cluster is None:
         return f"there is no EtcdCluster {name} in this namespace"
     if cluster.spec.backup is None:
-        return f"EtcdCluster {name} has no spec.backup: set spec.backup.storeName"
+        return f"EtcdCluster {name} has no spec.backup. Set spec.backup.storeName"
     return (
-        f"there is no EtcdBackupStore {cluster.spec.backup.store_name} in this namespace: create it, or correct "
-        f"spec.backup.storeName of EtcdCluster {name}"
+        f"there is no EtcdBackupStore {cluster.spec.backup.store_name} in this namespace. Create the store, or "
+        f"correct spec.backup.storeName of EtcdCluster {name}"
     )
 
 
@@ -193,7 +193,7 @@ def _why_interrupted(observed: BackupObservation, job: BackupJob) -> str:
 def _cause(observed: BackupObservation, job: BackupJob) -> str:
     """Return why there is no backup. After a timeout the Pod is gone, but the status still has its last message."""
     before = observed.status.get("message", "")
-    return f"{job.error}; before: {before}" if job.timed_out and before else job.error or LOST
+    return f"{job.error}. Previous error: {before}" if job.timed_out and before else job.error or LOST
 
 
 def is_gone(other: Backup, observed: BackupObservation, job: BackupJob) -> bool:

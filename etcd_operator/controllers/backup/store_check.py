@@ -50,7 +50,7 @@ def _lost(observed: BackupObservation, job: BackupJob, audit: Audit) -> list[str
     """Return the backups that are damaged, and those that something else than the retention has deleted."""
     gone = [each.meta.name for each in observed.siblings if is_gone(each, observed, job)]
     deleted = [name for name in gone if audit.unneeded is not None and not may_have(audit.unneeded, name)]
-    named = [*audit.lost, *(f"{name}: it was deleted, but not by the retention" for name in deleted[-_NAMED:])]
+    named = [*audit.lost, *(f"{name}: it was deleted, but not by the retention policy" for name in deleted[-_NAMED:])]
     more = audit.lost_count + len(deleted) - len(named)
     return [*named, f"{more} more"] if more > 0 else named
 
@@ -62,4 +62,7 @@ def _outdated_test(observed: BackupObservation, job: BackupJob, audit: Audit) ->
     tested = [(each.saved_at, each.meta.name) for each in observed.siblings if each.tested and each.saved_at]
     if not tested or (audit.verified_at and datetime.fromisoformat(audit.verified_at) >= max(tested)[0]):
         return ""
-    return f"{max(tested)[1]} has passed its test, but it is lost, in another store, or encrypted for other recipients"
+    return (
+        f"{max(tested)[1]} passed its restore test, but it is missing, in another store, or encrypted for other "
+        "recipients"
+    )

@@ -81,7 +81,7 @@ def _events(old: Json, new: Json) -> list[Event]:
     """Return an event for each new phase and for each new blocker."""
     phase, message, found = new["phase"], new["message"], list[Event]()
     if phase != old.get("phase"):
-        lost = f". Lost: {new['lost']}" if phase == InPlacePhase.COMPLETE and "lost" in new else ""
+        lost = f". Data loss: {new['lost']}" if phase == InPlacePhase.COMPLETE and "lost" in new else ""
         found.append(Event("Warning" if phase == InPlacePhase.REJECTED else "Normal", phase, "Restore", message + lost))
     if (reason := _blocked(new)) and reason != _blocked(old):
         found.append(Event("Warning", reason, "Blocked", message))

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.conditions import BlockReason, ConditionType, Reason
+from etcd_operator.api.conditions import BlockReason, ConditionType, Reason, blocker_text
 from etcd_operator.api.restore import FINAL_PHASES
 from etcd_operator.api.restore import InPlacePhase as Phase
 from etcd_operator.api.times import timestamp
@@ -53,8 +53,8 @@ def build_restore_status(observed: RestoreObservation) -> Json:
         return observed.status
     cluster = observed.cluster
     if cluster is None:
-        way = "create it, or delete the EtcdRestore and apply one with another clusterName"
-        message = f"there is no EtcdCluster {observed.spec.cluster_name} in this namespace: {way}"
+        way = "Create the cluster, or delete the EtcdRestore and apply one with another clusterName"
+        message = f"there is no EtcdCluster {observed.spec.cluster_name} in this namespace. {way}"
         fields = _outlived(observed) or _only(Phase.PENDING, message)
     else:
         begun = _running(observed, cluster) or _committed(observed, cluster) or _outlived(observed)
@@ -79,7 +79,7 @@ def _running(observed: RestoreObservation, cluster: Cluster) -> Json | None:
     }
     if blocker := next((each for each in _blockers(cluster) if _holds_up(each, run, new)), None):
         own = blocker["action"] == restore_action(run.name)
-        message = blocker["message"] if own else f"can't {blocker['action']}: {blocker['message']}"
+        message = blocker["message"] if own else blocker_text(blocker["action"], blocker["message"])
         fields |= {"message": message, "progress": f"blocked: {blocker['reason']}", "blocked": blocker["reason"]}
     return fields
 
@@ -124,7 +124,7 @@ def _committed(observed: RestoreObservation, cluster: Cluster) -> Json | None:
     obstacle, reason = _obstacle(observed, cluster)
     if not obstacle:
         fields |= {"progress": "done", "completedAt": timestamp(observed.at)}
-        return fields | _only(Phase.COMPLETE, f"{message}, and clients can connect; its volumes were kept")
+        return fields | _only(Phase.COMPLETE, f"{message}, and clients can connect. The old volumes were kept")
     fields |= {"progress": f"blocked: {reason}" if reason else "waiting for the Service", "blocked": reason}
     return fields | _only(Phase.STARTING, f"{message}, and deleting the EtcdRestore doesn't undo that; {obstacle}")
 
@@ -136,12 +136,12 @@ def _obstacle(observed: RestoreObservation, cluster: Cluster) -> tuple[str, str]
         message = f"clients can't connect yet: {available.get('message', 'the cluster has no status')}"
         held = (each for each in _blockers(cluster) if each["action"] != APPLY_SERVICE)
         if blocker := next((each for each in held if each["reason"] != BlockReason.ON_HOLD), None):
-            return f"{message}; can't {blocker['action']}: {blocker['message']}", blocker["reason"]
+            return f"{message}; {blocker_text(blocker['action'], blocker['message'])}", blocker["reason"]
         return message, ""
     if isinstance(endpoints, Unknown):
         message = (
-            f"clients can probably connect, but the operator can't read the Service's endpoints: {endpoints.reason}; "
-            "update its role to that of its release"
+            f"clients can probably connect, but the operator can't read the Service's endpoints: {endpoints.reason}. "
+            "Update the operator's role to match the operator's release"
         )
         return message, str(BlockReason.REJECTED_BY_KUBERNETES)
     if endpoints.isdisjoint(cluster.record.voters):  # the old members' endpoints may still be listed
@@ -154,8 +154,8 @@ def _outlived(observed: RestoreObservation) -> Json | None:
     if "clusterID" not in observed.status:
         return None
     message = (
-        f"the data was restored as cluster {observed.status['clusterID']}, but its EtcdCluster "
-        "was deleted or lost its status before clients were known to connect"
+        f"the data was restored as cluster {observed.status['clusterID']}, but the EtcdCluster was deleted or lost "
+        "its status before the operator could confirm that clients can connect"
     )
     return _only(Phase.REJECTED, message) | {"clusterID": observed.status["clusterID"]}
 
@@ -167,7 +167,10 @@ def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
         if run.uid in observed.others and run.phase is not Phase.CANCELLING:
             return _only(
                 Phase.REJECTED,
-                f"EtcdRestore {run.name} is replacing this cluster: delete it first, then apply this one again",
+                (
+                    f"EtcdRestore {run.name} is replacing this cluster. Delete that EtcdRestore first, then apply this "
+                    "one again"
+                ),
             )
         return _only(Phase.PENDING, f"waiting until EtcdRestore {run.name} is cancelled")
     if record.accepts_clients and record.cluster_id != spec.cluster_id:
@@ -180,9 +183,9 @@ def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
     if _has_quorum(cluster) and restores_same_data(spec, record, (*recorded_emergencies(record), *alarm)):
         # The cluster's status may be outdated for any length of time, for example while a policy rejects it.
         if not _has_waited(observed) or observed.serves_no_client:
-            return _only(Phase.PENDING, f"the status of {name} says that a quorum serves: checking that")
-        message = f"a quorum of {name} serves with all data of its volumes, and the operator replaces lost members"
-        return _only(Phase.REJECTED, f"{message}: nothing needs to be restored")
+            return _only(Phase.PENDING, f"the status of {name} reports a quorum, which the operator is verifying")
+        message = f"{name} has a quorum that serves all the data on its volumes, and the operator replaces lost members"
+        return _only(Phase.REJECTED, f"{message}, so nothing needs to be restored")
     return _only(Phase.PENDING, _awaited(cluster))
 
 
@@ -206,15 +209,16 @@ def _condition(cluster: Cluster, kind: ConditionType) -> Json:
 def _awaited(cluster: Cluster) -> str:
     name = cluster.meta.name
     if cluster.spec.paused:
-        return f"EtcdCluster {name} is paused: set its spec.paused to false"
+        return f"EtcdCluster {name} is paused. Set its spec.paused to false"
     if not cluster.spec.replicas:
-        return f"EtcdCluster {name} is hibernated: set its spec.replicas to 1 or more"
+        return f"EtcdCluster {name} is hibernated. Set its spec.replicas to 1 or more"
     if not cluster.record.accepts_clients:
         return (
-            f"EtcdCluster {name} has no cluster ID yet. For the volumes of a deleted one, both IDs must be those in "
-            "its status.recovery.fromVolumes; a new cluster starts from a backup with spec.bootstrap.restore"
+            f"EtcdCluster {name} has no cluster ID yet. To restore the volumes of a deleted cluster, use both IDs "
+            "from status.recovery.fromVolumes of the EtcdCluster. To start a new cluster from a backup, use "
+            "spec.bootstrap.restore"
         )
-    return "waiting for the operator to begin"
+    return "waiting for the operator"
 
 
 def _source(spec: RestoreSpec, restore: Restore | None, last_revision: int) -> Json:
@@ -244,8 +248,8 @@ def _lost(spec: RestoreSpec, restore: Restore, last_revision: int, *, is_verifie
     if is_verified and missing > 0:
         return f"at least {missing} revisions"
     if not restore.volume.majority:
-        return "possibly the last writes"
-    return "nothing" if is_verified else "unknown until the log is replayed"
+        return "possibly the most recent writes"
+    return "nothing" if is_verified else "unknown until the WAL is replayed"
 
 
 def _conditions(observed: RestoreObservation, fields: Json, blocked: str) -> list[Json]:

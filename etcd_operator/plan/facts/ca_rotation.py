@@ -89,10 +89,10 @@ def missing_proofs(state: ClusterState) -> Iterator[str]:
     for member, port, wanted, found in _ports(state):
         if found is None or found.failure:
             why = "not tried" if found is None else found.failure
-            yield f"a handshake with port {port} of {member}, which NetworkPolicies must admit ({why})"
+            yield f"a TLS handshake with port {port} of {member}, which NetworkPolicies must allow ({why})"
         elif not found.accepts_new:
-            yield f"port {port} of {member} to accept the new CA: delete its Pod if this lasts"
+            yield f"port {port} of {member} to accept the new CA (delete its Pod if this persists)"
         elif found.accepts_old:
-            yield f"port {port} of {member} to reject the old CA: delete its Pod if this lasts"
+            yield f"port {port} of {member} to reject the old CA (delete its Pod if this persists)"
         elif pki.certificates(found.served) != wanted:
             yield f"port {port} of {member} to serve the certificate in its Secret"

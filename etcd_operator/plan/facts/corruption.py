@@ -124,11 +124,9 @@ def why_not_repaired(state: ClusterState) -> str | None:
     if state.spec.maintenance is None:
         return "Set spec.maintenance to {} to let the operator replace it"
     if not allows_repair(state):
-        return "maintenance.replaceCorrupt is false: set it to true"
+        return "maintenance.replaceCorrupt is false. Set it to true to let the operator replace the member"
     if repaired_at is not None and is_recent(state, repaired_at, ONE_REPAIR_IN):
-        return (
-            f"The operator has already replaced a damaged member at {timestamp(repaired_at)}: look for a common cause"
-        )
+        return f"The operator already replaced a damaged member at {timestamp(repaired_at)}. Look for a common cause"
     return None
 
 
@@ -148,8 +146,8 @@ def _advice(state: ClusterState, membership: Membership) -> str:
     restore += " --accept-corrupt" * has_alarm(state)
     if is_disputed(state):
         return (
-            "No trusted majority has equal hashes, and a majority may have copied a damaged leader. Decide yourself "
-            f"which data is right, and restore the cluster from that member: {restore}"
+            "No trusted majority has matching hashes, and a majority may have copied its data from a damaged leader. "
+            f"Decide which member has the right data, and restore the cluster from that member: {restore}"
         )
     if wrong := hashes.damaged or replaceable(state):
         return _advice_for_minority(state, membership, wrong, restore)
@@ -161,9 +159,9 @@ def _advice_without_result(state: ClusterState, membership: Membership) -> str:
     if hashes.failure:
         return f"Their hashes can't be compared: {hashes.failure}"
     if state.observed.cluster.reported.drops_fields:
-        return "To let the operator compare their hashes, apply the CRDs of its release"
+        return "To let the operator compare their hashes, apply the CRDs of the operator's release"
     if absent := sorted(membership.voters.keys() - membership.serving):
-        return f"The operator waits for {', '.join(absent)} to serve, so that it can compare all hashes"
+        return f"The operator is waiting for {', '.join(absent)} to serve, so that it can compare all hashes"
     if has_alarm(state) and not hashes.groups and (hashes.during_alarm or membership.size == 1):
         found = "The hashes of all members are equal" if membership.size > 1 else "There is no member to compare with"
         return f"{found}. If the data is right, run etcdctl alarm disarm. Otherwise restore a backup"
@@ -181,8 +179,8 @@ def _advice_for_minority(state: ClusterState, membership: Membership, wrong: tup
     )
     if len(others) < quorum(membership.size) and (absent := membership.voters.keys() - others - {*wrong}):
         return (
-            f"{what}. Without {', '.join(sorted(absent))}, the other members are no quorum. Bring that back, or "
-            f"continue with the data of a member that isn't damaged: {restore}"
+            f"{what}. Without {', '.join(sorted(absent))}, the other members don't form a quorum. Bring the missing "
+            f"members back, or restore from a member that isn't damaged: {restore}"
         )
     if why is None or len(others) < quorum(membership.size):
         return what

@@ -41,7 +41,7 @@ DAY = timedelta(days=1)
 
 REPAIRS_A_DAY = 3
 
-_DEFRAGMENTING = "the members are being defragmented"
+_DEFRAGMENTING = "The members are being defragmented"
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,13 +143,13 @@ def obstacle(state: ClusterState, membership: Membership, members: Iterable[str]
         both = database.size + database.in_use
         if claim is not None and both > URGENT * (claim.capacity or claim.size):
             return (
-                f"the volume of {name} has no room for a copy of the database: set storage.size to "
+                f"the volume of {name} has no room for a copy of the database. Set storage.size to "
                 f"{quantity(_rounded_up(both / URGENT + LOG_RESERVE))}"
             )
         quota = tuning(state.spec_of(name)).quota
         if quota < database.quota and database.in_use > ROOMY * quota:
             return (
-                f"{name} would restart with a quota of {quantity(quota)}, which is too small: set a larger etcd.quota"
+                f"{name} would restart with a quota of {quantity(quota)}, which is too small. Set a larger etcd.quota"
             )
     return None
 
@@ -160,12 +160,12 @@ def no_space_repair(state: ClusterState, membership: Membership) -> Repair | str
     if settings is None or NO_SPACE not in state.observed.etcd.alarms or not state.record.accepts_clients:
         return None
     if emergency := hold(state, Operation.CONVERT_DATA, Operation.RESTART):
-        return f"the repair waits, because {emergency.value}"
+        return f"The repair is on hold, because {emergency.value}"
     # One full member raises the alarm again.
     if absent := sorted(membership.voters.keys() - found.keys()):
         turn = state.record.maintenance.turn
         is_planned = turn is not None and absent == [turn.member]
-        return _DEFRAGMENTING if is_planned else f"the repair waits for {', '.join(absent)} to serve"
+        return _DEFRAGMENTING if is_planned else f"The repair is waiting for {', '.join(absent)} to serve"
     if not any(map(_is_full, found.values())):
         return Repair.DISARM
     if state.record.maintenance.running is not None:
@@ -178,7 +178,10 @@ def _frees_space(
 ) -> Repair | str:
     fits = all(each.in_use <= ROOMY * each.quota for each in found.values())
     if len(recent_repairs(state)) >= REPAIRS_A_DAY:
-        return f"the operator has repaired it {REPAIRS_A_DAY} times within a day: {_more_room(state, found)}"
+        return (
+            f"The operator has already repaired this {REPAIRS_A_DAY} times within a day. To make room, "
+            f"{_more_room(state, found)}"
+        )
     compacted = state.observed.findings.compacted
     # Without room, keys that a user has deleted since are compacted, too.
     if compacts and (compacted is None or (not fits and newest_revision(membership) > compacted)):
@@ -186,7 +189,9 @@ def _frees_space(
     if fits:
         return Repair.DEFRAGMENT
     what = (
-        "live data fills it: delete keys" if compacts else "maintenance.compactOnNoSpace is false: compact it yourself"
+        "Live data fills the database. Delete keys"
+        if compacts
+        else "maintenance.compactOnNoSpace is false. Compact the database yourself"
     )
     return f"{what}, or {_more_room(state, found)}"
 
@@ -224,11 +229,9 @@ def space_blockers(state: ClusterState, membership: Membership) -> Iterator[Bloc
     """Report the alarm NOSPACE, and a defragmentation that is needed but impossible."""
     if NO_SPACE in state.observed.etcd.alarms:
         repair = no_space_repair(state, membership)
-        by_hand = "set spec.maintenance to {} to let the operator compact, defragment and disarm the alarm"
-        way = repair if isinstance(repair, str) else "the operator is repairing it" if repair else by_hand
-        message = (
-            f"the database has reached etcd.quota, and etcd accepts only reads and deletions (alarm NOSPACE): {way}"
-        )
+        by_hand = "Set spec.maintenance to {} to let the operator compact, defragment and disarm the alarm"
+        way = repair if isinstance(repair, str) else "The operator is repairing this" if repair else by_hand
+        message = f"the database has reached etcd.quota, so etcd accepts only reads and deletes (alarm NOSPACE). {way}"
         yield Blocker("accept writes", BlockReason.NO_SPACE, message)
     running = state.record.maintenance.running
     wanted = need(state, membership) if running is None else Need(running.cause, running.pending)

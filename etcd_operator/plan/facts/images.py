@@ -20,8 +20,8 @@ def wrong_images(state: ClusterState, membership: Membership) -> dict[str, Block
     for name, status in sorted(membership.statuses.items()):
         if pin := state.wrong_pins.get(name):
             message = (
-                f"the image of {name} has etcd {status.version}, so no other member restarts: set image.tag and "
-                f"image.digest to an image of {pin.version}, or remove them"
+                f"the image of {name} contains etcd {status.version}, so the operator won't restart any other member. "
+                f"Set image.tag and image.digest to an image of {pin.version}, or remove both fields"
             )
             found[name] = Blocker(f"run etcd {pin.version}", BlockReason.VERSION_REJECTED, message)
     return found

@@ -69,7 +69,7 @@ def _data_lost(state: ClusterState, member: str) -> Loss | None:
     if may_bootstrap(state, member) and not _is_corrupted_before_joining(state, pod):
         return None
     if claim is None:
-        message = f"the claim of {member} is gone, and its data with it"
+        message = f"the claim of {member} is gone, so its data is lost"
     elif claim.lost:
         message = f"Kubernetes reports that the volume of claim {member} is gone"
     elif pod is not None and pod.problem is not None and pod.problem.cause in _DATA:

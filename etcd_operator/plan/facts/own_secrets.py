@@ -34,8 +34,8 @@ def _old_copy(offered: Credential | None, used: Credential | None) -> str | None
     if pki.validity(offered.certificate)[0] >= pki.validity(used.certificate)[0]:
         return None
     return (
-        f"Secret {offered.source}: its certificate is older than the one that it had before. To go back on purpose, "
-        "put it into a Secret with another name"
+        f"Secret {offered.source}: its certificate is older than the previous one. If you mean to go back to it, put "
+        "it into a Secret with a different name"
     )
 
 
@@ -44,8 +44,8 @@ def _is_above(offered: Credential | None, used: Credential) -> str | None:
     if offered is None or pki.key_id(offered.certificate) not in issuers:
         return None
     return (
-        f"Secret {offered.source}: it has issued the current CA, whose certificates would stay valid. Use a CA for "
-        "this cluster alone"
+        f"Secret {offered.source}: this CA issued the current CA, so the current certificates would stay valid. Use a "
+        "CA that is dedicated to this cluster"
     )
 
 

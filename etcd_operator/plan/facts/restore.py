@@ -120,9 +120,9 @@ def starts_empty(state: ClusterState) -> bool:
 def _why_not_empty(state: ClusterState, settings: RestoreSettings) -> str:
     """Return why `ifMissing: StartEmpty` doesn't apply; empty if it does."""
     if settings.path is not None:
-        return "correct bootstrap.restore.path; to start without data, remove it and set ifMissing: StartEmpty"
+        return "correct bootstrap.restore.path. To start without data, remove the path and set ifMissing: StartEmpty"
     if isinstance(running := state.observed.running_backups, Unknown):
-        return f"one may still be running, but EtcdBackups can't be read: {running.reason}"
+        return f"a backup may still be running, but EtcdBackups can't be read: {running.reason}"
     return ""
 
 
@@ -195,12 +195,12 @@ def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) ->
     if recorded.volume is not None:
         why = f"the volume of {recorded.volume.claim} can't be restored: {pod.error}"
         if pod.failed_container == REPLAY:
-            why += "; if its data is of another minor version of etcd, set version to that"
-        return f"{why}; to use another volume, {settings.advice('volumes.claimName')}"
+            why += ". If its data is from another minor version of etcd, set version to that version"
+        return f"{why}. To use another volume, {settings.advice('volumes.claimName')}"
     if pod.failed_container in {RESTORE, DEFRAGMENT}:
         return (
-            f"etcdutl failed on {recorded.path}: {pod.error}{_copy(state)}; if the backup is the cause, "
-            f"{settings.advice('path')} to an older one"
+            f"etcdutl failed on {recorded.path}: {pod.error}{_copy(state)}. If the backup is the cause, "
+            f"{settings.advice('path')} to an older backup"
         )
     return f"{pod.error}{_copy(state)}"
 
@@ -213,13 +213,13 @@ def _with_fields(settings: RestoreSettings, pod: RestorePod) -> str:
         if secret is None:
             return f"{failure.cause}: {way} to a Secret with the private key"
         return (
-            f"{failure.cause}: put the right private key into {IDENTITY_KEY} of Secret {secret}, and the operator "
-            f"tries again; or {way} to another Secret"
+            f"{failure.cause}. Put the right private key into {IDENTITY_KEY} of Secret {secret}, and the operator "
+            f"will retry. Alternatively, {way} to another Secret"
         )
     if failure is not None and failure.code == ErrorCode.NO_HASH:
-        return f"{failure.cause}: to restore it anyway, {settings.advice('skipHashCheck')} to true"
+        return f"{failure.cause}. To restore it anyway, {settings.advice('skipHashCheck')} to true"
     if settings.in_place and "storageClassName" in pod.error:
-        return f"{pod.error}; to change that field, {settings.advice('storageClassName')}"
+        return f"{pod.error}. To change that field, {settings.advice('storageClassName')}"
     return pod.error.replace(IDENTITY_FILE, f"{IDENTITY_KEY} of Secret {secret}")
 
 
@@ -234,7 +234,7 @@ def _remedy(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> 
 
 def _copy(state: ClusterState) -> str:
     name = next((name for name in state.record.copies if name in state.observed.claims), None)
-    return "" if name is None else f"; the volume of {name} has its data, too"
+    return "" if name is None else f". The volume of {name} also has its data"
 
 
 def _result_problem(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> tuple[BlockReason, str] | None:
@@ -254,20 +254,27 @@ def backup_problem(
     path = found.path
     if found.problem:
         message = f"{path} can't be restored: {found.problem}"
-        return BlockReason.BACKUP_REJECTED, f"{message}; {settings.advice('path')} to another backup"
+        return BlockReason.BACKUP_REJECTED, f"{message}. To continue, {settings.advice('path')} to another backup"
     if settings.in_place and path != settings.path:
-        message = f"{settings.path} is not one backup, and the newest one may contain the mistake"
-        way = f"{settings.advice('path')} to the status.path of an EtcdBackup from before it"
-        return BlockReason.BACKUP_REJECTED, f"{message}: {way}"
+        message = (
+            f"{settings.path} doesn't name a single backup, and the newest backup may contain the mistake that you "
+            "want to undo"
+        )
+        way = f"{settings.advice('path')} to the status.path of an EtcdBackup from before the mistake"
+        return BlockReason.BACKUP_REJECTED, f"{message}. To continue, {way}"
     if found.encrypted and settings.identity_secret_name is None:
-        message = f"{path} is encrypted: {settings.advice('identitySecretName')} to a Secret with the private key"
+        message = (
+            f"{path} is encrypted. To continue, {settings.advice('identitySecretName')} to a Secret with the private "
+            "key"
+        )
         return BlockReason.BACKUP_REJECTED, message
     if problem := _version_problem(state, found.etcd_version):
         return BlockReason.BACKUP_REJECTED, f"{path} {problem}"
     size, capacity = found.size, volume(state.spec)
     if size * 10 > capacity * 9:
         message = (
-            f"{path} needs {rounded(size)}, but volumes have {rounded(capacity)}: set storage.size to twice the backup"
+            f"{path} needs {rounded(size)}, but the volumes have only {rounded(capacity)}. Set storage.size to twice "
+            "the size of the backup"
         )
         return BlockReason.BACKUP_REJECTED, message
     return None
@@ -293,21 +300,24 @@ def _in_place_problem(
     """Return what shows that there is newer data than the restored one."""
     if has_used_data(state, pod):
         message = (
-            f"etcd has already run on the volume of {pod.meta.name}, so this restore may have completed before, and "
-            "Kubernetes was put back to an earlier moment: that volume may have the newest data"
+            f"etcd has already run on the volume of {pod.meta.name}. This restore may have completed before "
+            "Kubernetes itself was restored to an earlier state, so that volume may have the newest data"
         )
-        return BlockReason.STATUS_LOST, f"{message}; delete the EtcdRestore, and restore from that volume"
+        return BlockReason.STATUS_LOST, f"{message}. Delete the EtcdRestore, and restore from that volume"
     snapshot, backup = pod.reports.snapshot, state.observed.source_backup
     if settings.volumes is None or settings.volumes.claim_name is not None or snapshot is None or backup is None:
         return None
-    way = f"to use the volume anyway, {settings.advice('volumes.claimName')}"
+    way = f"To use the volume anyway, {settings.advice('volumes.claimName')}"
     if isinstance(backup, Unknown):
-        return BlockReason.NO_USABLE_VOLUME, f"a backup may be newer, but they can't be read: {backup.reason}; {way}"
+        return (
+            BlockReason.NO_USABLE_VOLUME,
+            f"a backup may be newer, but the EtcdBackups can't be read: {backup.reason}. {way}",
+        )
     if snapshot.revision < backup.revision:
         message = (
             f"{recorded.path} has revision {snapshot.revision}, but the backup {backup.path} has {backup.revision}"
         )
-        return BlockReason.NO_USABLE_VOLUME, f"{message}: restore that backup; {way}"
+        return BlockReason.NO_USABLE_VOLUME, f"{message}. Restore that backup instead. {way}"
     return None
 
 
@@ -318,10 +328,10 @@ def _snapshot_problem(
     snapshot, size = pod.reports.snapshot, 0 if pod.reports.published is None else pod.reports.published.database_bytes
     if snapshot is None:
         message = f"container {FETCH} of Pod {pod.meta.name} has not reported what {recorded.path} contains"
-        return BlockReason.RESTORE_FAILED, f"{message}: remove containers that webhooks inject"
+        return BlockReason.RESTORE_FAILED, f"{message}. Remove any containers that webhooks inject"
     if CORRUPT in snapshot.alarms and not settings.accept_corrupt:
         message = (
-            f"{recorded.path} was taken while etcd reported corrupt data: choose an older backup, or "
+            f"{recorded.path} was taken while etcd reported corrupt data. Choose an older backup, or "
             f"{settings.advice('acceptCorrupt')} to true"
         )
         return BlockReason.BACKUP_REJECTED, message
@@ -332,14 +342,14 @@ def _snapshot_problem(
             else "delete this EtcdCluster, and create it"
         )
         message = (
-            f"authentication is enabled in {recorded.path}, and the operator only has a user if tls.client is Mutual: "
-            f"{way} with tls.client: Mutual"
+            f"authentication is enabled in {recorded.path}, and the operator only has a user if tls.client is Mutual. "
+            f"To continue, {way} with tls.client: Mutual"
         )
         return BlockReason.BACKUP_REJECTED, message
     if problem := _version_problem(state, snapshot.storage_version):
         return BlockReason.BACKUP_REJECTED, f"{recorded.path} {problem}"
     quota = tuning(state.spec_of(state.record.voters[0])).quota
     if size >= quota:
-        message = f"the restored database has {rounded(size)}, and etcd's quota is {rounded(quota)}"
-        return BlockReason.QUOTA, f"{message}: set a larger etcd.quota or storage.size"
+        message = f"the restored database is {rounded(size)}, but etcd's quota is {rounded(quota)}"
+        return BlockReason.QUOTA, f"{message}. Set a larger etcd.quota or storage.size"
     return None

@@ -100,8 +100,8 @@ def what_happened(cluster: Cluster, rollback: Rollback) -> str:
     """Return the rollback in a sentence for users."""
     newer = ", ".join(candidates(cluster, rollback))
     return (
-        f"{', '.join(rollback.behind)} came back at revision {rollback.found}, but the cluster had reached "
-        f"{rollback.expected}: acknowledged writes are missing. "
+        f"{', '.join(rollback.behind)} came back at revision {rollback.found}, but the cluster had reached revision "
+        f"{rollback.expected}. Acknowledged writes are missing. "
         + (f"{newer} may still have them" if newer else "No member has them")
     )
 
@@ -117,17 +117,18 @@ def rollback_blockers(state: ClusterState) -> Iterator[Blocker]:
     cluster, highest = state.observed.cluster, state.observed.etcd.highest
     if (rollback := state.record.rolled_back) is not None:
         given = cluster.meta.annotations.get(ACCEPT_ROLLBACK)
-        other = "" if given is None else f" (the annotation has another value than {timestamp(rollback.since)})"
+        other = "" if given is None else f" (the annotation's current value isn't {timestamp(rollback.since)})"
         paused = " Clients can still connect, because spec.paused is true." * cluster.spec.paused
         message = (
-            f"{what_happened(cluster, rollback)}.{paused} status.recovery has the ways out. To go on without these "
-            f"writes{other}: {accept_command(cluster, rollback)}"
+            f"{what_happened(cluster, rollback)}.{paused} To see your recovery options, run `kubectl etcd restore "
+            f"{cluster.meta.name}`. To accept the data loss and continue{other}, run: "
+            f"{accept_command(cluster, rollback)}"
         )
         yield Blocker("serve clients", BlockReason.DATA_ROLLED_BACK, message)
     elif highest is not None and _detected(state) is None:
         for name, revision in behind(state).items():
             message = (
-                f"{name} returns revision {revision}, although a quorum has {highest.revision}: its data is damaged. "
-                "To replace it, delete its claim and then its Pod"
+                f"{name} returns revision {revision}, although a quorum has {highest.revision}, so its data is "
+                "damaged. To replace it, delete its claim and then its Pod"
             )
             yield Blocker(f"let clients reach {name}", BlockReason.DATA_ROLLED_BACK, message)

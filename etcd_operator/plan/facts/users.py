@@ -175,7 +175,7 @@ def auth_blockers(observed: Observation) -> Iterator[Blocker]:
     """Report that EtcdUsers can't be read."""
     if isinstance(observed.users, Unknown):
         message = (
-            f"EtcdUsers can't be read: {observed.users.reason}; update the CRDs and the operator's role to those of "
-            "its release"
+            f"EtcdUsers can't be read: {observed.users.reason}. Update the CRDs and the operator's role to match the "
+            "operator's release"
         )
         yield Blocker("change etcd's users", BlockReason.REJECTED_BY_KUBERNETES, message)

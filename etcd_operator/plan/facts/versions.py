@@ -23,7 +23,11 @@ def version_blocker(state: ClusterState, membership: Membership | None) -> str |
                 None, (record.previous_version, f"another release of etcd {minor_version(record.target_version or '')}")
             )
         )
-        return None if _is_rollback(state) else f"there is no quorum: until there is one, only {back} can be requested"
+        return (
+            None
+            if _is_rollback(state)
+            else f"there is no quorum. Until the quorum is back, you can only request {back}"
+        )
     unheard = sorted(name for name in membership.entries if name not in membership.statuses)
     running = [running_version(status.version) for status in membership.statuses.values()]
     if not running:
@@ -63,9 +67,9 @@ def _unready(state: ClusterState, membership: Membership) -> str | None:
         numbers = f"{len(membership.in_quorum)} of {membership.size} voters healthy"
         return f"all members must be ready before the minor version changes: {numbers}; waiting for {missing[0]}"
     if membership.learners or membership.unmanaged or record.joining or record.removing is not None:
-        return "members are being added or removed: the minor version changes when that is done"
+        return "members are being added or removed. The minor version will change after that"
     alarms = sorted({error.strip() for status in membership.statuses.values() for error in status.errors})
-    return f"etcd reports {alarms[0]}: the minor version changes when that is fixed" if alarms else None
+    return f"etcd reports {alarms[0]}. The minor version will change once the alarm is cleared" if alarms else None
 
 
 def is_lower(membership: Membership, asked: str) -> bool:

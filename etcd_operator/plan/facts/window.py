@@ -44,7 +44,7 @@ def window_blockers(state: ClusterState) -> Iterator[Blocker]:
         return
     for schedule, zone, what, way in (
         ("@daily", window.time_zone, f'timeZone "{window.time_zone}" is unknown', "use a name such as Europe/Berlin"),
-        (window.schedule, "Etc/UTC", f'schedule "{window.schedule}" names no time', 'write "0 2 * * *" for 2:00 daily'),
+        (window.schedule, "Etc/UTC", f'schedule "{window.schedule}" never matches', 'write "0 2 * * *" for 2:00 daily'),
     ):
         try:
             latest_slot(schedule, zone, now(state))

@@ -97,7 +97,7 @@ def _dispute(state: ClusterState, request: RestoreRequest) -> Blocker | None:
     undecided = found & {DataState.DISPUTED, DataState.UNVERIFIED}
     if not undecided or not found <= ONLY_IF_NAMED:
         return None
-    message = f"{min(filter(None, undecided)).meaning}: choose a member, and {source.advice('volumes.claimName')}"
+    message = f"{min(filter(None, undecided)).meaning}. Choose a member, and {source.advice('volumes.claimName')}"
     return Blocker("", BlockReason.NO_USABLE_VOLUME, message)
 
 
@@ -119,9 +119,9 @@ class _Moment:
         if phase is Phase.STARTING:
             return self._starting(request)
         if phase is Phase.PREPARING and is_needless(self.state, request.spec):
-            return self._cancel("a quorum serves again")
+            return self._cancel("the cluster has a quorum again")
         if not self.state.spec.replicas:
-            return self.held(BlockReason.RESTORE_FAILED, "spec.replicas of the EtcdCluster is 0: set it to 1 or more")
+            return self.held(BlockReason.RESTORE_FAILED, "spec.replicas of the EtcdCluster is 0. Set it to 1 or more")
         if self.old.accepts_clients and (lost := unusable_cas(self.state)):
             message = "; ".join(f"Secret {name}: {problem}" for name, problem in lost.items())
             return self.held(BlockReason.CA_UNUSABLE, f"new members can't get certificates: {message}")
@@ -166,7 +166,10 @@ class _Moment:
         ):
             return self._beside_old(plan, self._progress(plan))
         if spec.paused:
-            message = "paused: set paused to false to stop the members and replace their data"
+            message = (
+                "the restore is paused. To stop the members and replace their data, set spec.paused of the "
+                "EtcdRestore to false"
+            )
             waits = replace(plan or Plan(Action.PREPARE_RESTORE, "", self.new), message=message, awaits=Awaited.USER)
             return self._beside_old(waits, PAUSED)
         if blocker := _dispute(self.state, request) or fence_blocker(self.state, request):

@@ -110,9 +110,9 @@ def _with_remedy(old: ClusterState, request: RestoreRequest, blocker: Blocker) -
     message = blocker.message.rstrip(".")
     if request.spec.source.volumes is not None:
         message += (
-            "; the source volume and the new one must be mounted on the same node: if the source is lost, delete the "
-            "EtcdRestore and apply it again"
+            ". The source volume and the new volume must be mounted on the same node. If the source volume is lost, "
+            "delete the EtcdRestore and apply it again"
         )
     if old.observed.pods:
-        message += "; if there is no room beside the running members, set stopFirst: true"
+        message += ". If there is no room next to the running members, set stopFirst: true"
     return replace(blocker, message=message)

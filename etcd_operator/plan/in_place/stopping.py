@@ -45,8 +45,8 @@ def fence_blocker(state: ClusterState, request: RestoreRequest) -> Blocker | Non
     pods = (pod for pod in state.observed.pods.values() if pod.etcd_has_run and not pod.meta.deleting)
     if at_risk := sorted(pod.member for pod in pods if claim_terminating(state, pod.member)):
         message = (
-            f"the claim of {', '.join(at_risk)} is being deleted, and its data with it when the Pod ends: save the "
-            "data, or delete that Pod yourself"
+            f"the claim of {', '.join(at_risk)} is being deleted, and its data will be lost when the Pod stops. Save "
+            "the data, or delete that Pod yourself"
         )
         return Blocker(_ACTION, BlockReason.DATA_LOST, message)
     stopped = request.spec.stopped_nodes
@@ -57,8 +57,8 @@ def fence_blocker(state: ClusterState, request: RestoreRequest) -> Blocker | Non
         return None
     nodes = {node for node in away.values() if node}
     message = (
-        f"{', '.join(sorted(away))} may still run on {', '.join(sorted(nodes))}, and acknowledge writes there. Bring "
-        f"these nodes back, or switch them off and run: {stopped_nodes_command(state, request, nodes)}"
+        f"{', '.join(sorted(away))} may still be running on {', '.join(sorted(nodes))} and acknowledging writes. "
+        f"Bring these nodes back, or power them off and run: {stopped_nodes_command(state, request, nodes)}"
     )
     return Blocker(_ACTION, BlockReason.MEMBERS_MAY_RUN, message)
 
@@ -85,7 +85,7 @@ def _stop_pods(
     steps = tuple(step for pod in pods if (step := _stop(state, pod, force=force, stopped=stopped)))
     message = f"stopping {', '.join(pod.member for pod in pods)}"
     if isinstance(state.observed.nodes, Unknown) and not steps:
-        message += "; the operator can't read nodes: if a node is lost, switch it off and list it in stoppedNodes"
+        message += ". The operator can't read nodes. If a node is lost, power it off and list it in stoppedNodes"
     return Plan(action, message, state.record, steps, requeue_after=REQUEUE_SOON if steps else 1.0)
 
 
@@ -154,7 +154,7 @@ def _earlier_pods(state: ClusterState) -> Plan | None:
     if state.record.accepts_clients or not names:
         return None
     message = (
-        f"waiting for the Pods {', '.join(names)} of the deleted EtcdCluster to end; if their node is switched off, "
-        "delete them with --force"
+        f"waiting for the Pods {', '.join(names)} of the deleted EtcdCluster to terminate. If their node is powered "
+        "off, delete them with --force"
     )
     return Plan(Action.STOP_CLUSTER, message, state.record, requeue_after=1.0)

@@ -69,13 +69,13 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
         return Plan(Action.INSPECT_VOLUMES, message, new.record, tuple(survey.steps), tuple(survey.blocked), 1.0)
     without = "".join(f"; {name}: {why}" for name, why in survey.useless.items())
     if not survey.logs:
-        message = f"no volume has a usable log of cluster {hex_id(source.cluster_id)}{without or _no_claim(source)}"
+        message = f"no volume has a usable WAL of cluster {hex_id(source.cluster_id)}{without or _no_claim(source)}"
         return _blocked(new, request, survey, message)
     # Any other volume may have the history of a higher term that was rolled back.
     name = max(good if majority else survey.logs, key=lambda each: _rank(survey, each, voters))
     log = survey.logs[name]
     if source.claim_name is None and (why := _why_user_chooses(survey, name, voters)):
-        return _blocked(new, request, survey, f"{name} has the best log, but {why}{without}")
+        return _blocked(new, request, survey, f"{name} has the most up-to-date WAL, but {why}{without}")
     restore = Restore(
         store_name="",
         requested_path=request.spec.source.path or "",
@@ -87,13 +87,16 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
         volume=SourceVolume(name, log.term, log.index, log.data_bytes, majority),
         source_cluster_id=hex_id(source.cluster_id),
     )
-    message = f"{name} has the best log of {len(survey.logs)}, up to term {log.term} and index {log.index}{without}"
+    message = (
+        f"{name} has the most up-to-date WAL of {len(survey.logs)} inspected, up to term {log.term} and index "
+        f"{log.index}{without}"
+    )
     return save(Action.INSPECT_VOLUMES, message, first_record(new, restore))
 
 
 def _blocked(new: ClusterState, request: RestoreRequest, survey: _Survey, message: str) -> Plan:
     if request.spec.source.volumes and not request.spec.source.volumes.claim_name and survey.has(*ONLY_IF_NAMED):
-        message += f". To use a volume all the same, {request.spec.source.advice('volumes.claimName')}"
+        message += f". To use a volume anyway, {request.spec.source.advice('volumes.claimName')}"
     blocker = Blocker(_ACTION, BlockReason.NO_USABLE_VOLUME, message)
     return Plan(Action.INSPECT_VOLUMES, message, new.record, blocked=(blocker,))
 
@@ -128,8 +131,8 @@ def _no_claim(source: VolumeSource) -> str:
     if source.claim_name is not None:
         return f": {source.claim_name} is not a claim of this cluster or of an earlier one with its name"
     return (
-        ": no claim has that ID. Delete the EtcdRestore, and in a new one use a whole ID from kubectl get pvc -L "
-        f"{CLUSTER_ID}, or a backup if the volumes are gone"
+        ": no claim has that ID. Delete the EtcdRestore, and create a new one with a complete ID from kubectl get "
+        f"pvc -L {CLUSTER_ID}. If the volumes are gone, restore a backup"
     )
 
 
@@ -173,12 +176,12 @@ def _why_useless(
     # The Pod is tried first, because another node may be able to mount the volume.
     node = pod.node or _node(state, claim)
     is_stuck = pod.ended is None and (pod.problem is not None or pod.node is not None)
-    return f"node {node} is switched off" if is_stuck and is_off(state, node, request.spec.stopped_nodes) else ""
+    return f"node {node} is powered off" if is_stuck and is_off(state, node, request.spec.stopped_nodes) else ""
 
 
 def _why_unusable(log: VolumeLog, source: VolumeSource) -> str:
     if not log.index:
-        return "its log is empty"
+        return "its WAL is empty"
     if log.removed:
         return "its member was removed from the cluster"
     return "" if log.cluster_id == source.cluster_id else f"it has the data of cluster {hex_id(log.cluster_id)}"
@@ -188,16 +191,19 @@ def _blocker(state: ClusterState, request: RestoreRequest, claim: Claim, pod: Re
     """Return why the volume isn't inspected, and how to go on without it."""
     name, node = claim.meta.name, pod.node or _node(state, claim)
     why = (
-        pod.error or (pod.problem.message if pod.problem else "") or ("it has reported no log" if pod.succeeded else "")
+        pod.error
+        or (pod.problem.message if pod.problem else "")
+        or ("its inspection reported no WAL" if pod.succeeded else "")
     )
     if node is not None and is_away(state, node):
         message = (
-            f"{name} may have the last writes, but node {node} is not ready. Bring it back, or switch it off and run: "
-            f"{stopped_nodes_command(state, request, {node})}"
+            f"{name} may have the most recent writes, but node {node} is not ready. Bring the node back, or power it "
+            f"off and run: {stopped_nodes_command(state, request, {node})}"
         )
     elif why:
         message = (
-            f"{name} can't be inspected: {why}; to do without it, {request.spec.source.advice('volumes.claimName')}"
+            f"{name} can't be inspected: {why}. To continue without this volume, "
+            f"{request.spec.source.advice('volumes.claimName')}"
         )
     else:
         return None

@@ -67,7 +67,7 @@ def _clean_up(backups: Sequence[Backup]) -> Iterator[Step]:
     """Delete the oldest failed backups that the operator created."""
     failed = [each for each in backups if each.slot is not None and each.phase is BackupPhase.FAILED]
     for backup in sorted(failed, key=_slot)[:-KEPT_FAILURES]:
-        yield from _delete(backup, f"{backup.meta.name} failed, and so did {KEPT_FAILURES} after it")
+        yield from _delete(backup, f"{backup.meta.name} failed, and {KEPT_FAILURES} more recent failures are kept")
 
 
 def _delete(backup: Backup, why: str) -> Iterator[Step]:

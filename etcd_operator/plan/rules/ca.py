@@ -128,14 +128,14 @@ def _next_stage(state: ClusterState) -> Plan | None:
         return _plan(state, refreshes)
     missing = [*(f"Secret {name} to be updated" for name in outdated_client_secrets(state)), *missing_proofs(state)]
     expired = (name for name, ca in state.cas.intact.items() if ca.keys.expires_at <= state.observed.at)
-    missing += [f"a successor of the expired certificate in Secret {name}" for name in expired]
+    missing += [f"a replacement for the expired certificate in Secret {name}" for name in expired]
     if missing:
-        message = f"the rotation waits for {'; for '.join(missing)}"
+        message = f"the rotation is waiting for {'; for '.join(missing)}"
         return Plan(Action.UPDATE_CAS, message, state.record, requeue_after=2 * REQUEUE_SOON)
     backups = state.observed.certificates.backups
     if backups is None or backups:
-        names = "EtcdBackups to be readable" if backups is None else f"EtcdBackup {', '.join(backups)} to end"
-        return wait(state, Action.WAIT_FOR_BACKUP, f"the rotation waits for {names}")
+        names = "EtcdBackups to be readable" if backups is None else f"EtcdBackup {', '.join(backups)} to finish"
+        return wait(state, Action.WAIT_FOR_BACKUP, f"the rotation is waiting for {names}")
     return _plan(state, tuple(_moves(state)))
 
 

@@ -94,11 +94,11 @@ def _remains(state: ClusterState, leaving: PendingCleanup) -> bool:
 
 def _deletions_of_removed(state: ClusterState, leaving: PendingCleanup) -> Iterator[Step]:
     keep = leaving.retain_volume or leaving.member in state.record.copies
-    return _deletions(state, leaving.member, f"{leaving.member} has left", retain_volume=keep)
+    return _deletions(state, leaving.member, f"{leaving.member} was removed", retain_volume=keep)
 
 
 def _deletions_of_unnamed(state: ClusterState, member: str) -> Iterator[Step]:
-    return _deletions(state, member, f"no record names {member}", retain_volume=member in _with_data(state))
+    return _deletions(state, member, f"{member} isn't in status.membership", retain_volume=member in _with_data(state))
 
 
 def _deletions(state: ClusterState, member: str, why: str, *, retain_volume: bool) -> Iterator[Step]:

@@ -34,7 +34,9 @@ def repair_corruption(state: ClusterState) -> Plan | None:
         plan = plan or compare_hashes(state) or _move_leader(state, membership)
     if plan is None and _may_reconfigure(state, membership):
         return None
-    held = Plan(Action.WAIT_FOR_MAINTENANCE, "no member joins or restarts until all have the same data", state.record)
+    held = Plan(
+        Action.WAIT_FOR_MAINTENANCE, "no member will join or restart until all members have the same data", state.record
+    )
     return replace(plan or held, under_way=True)
 
 
@@ -73,7 +75,7 @@ def _remove_damaged(state: ClusterState, membership: Membership) -> Plan | None:
         return act(state, Action.DISARM_ALARMS, step) if disarms else None
     if membership.leader in damaged:
         return None
-    removal = Remove(name, membership.voters[name].id, f"removing {name}: its data differs from that of a quorum")
+    removal = Remove(name, membership.voters[name].id, f"removing {name}: its data differs from the quorum's data")
     return act(state, action, removal) if can_remove(membership, name) else None
 
 
@@ -86,7 +88,7 @@ def compare_before_change(state: ClusterState) -> Plan | None:
     if membership is None or membership.unmanaged or membership.learners:
         return None
     if leaving := unproven_removal(state, membership):
-        why = f"{leaving} is removed when all members serve and their hashes were compared"
+        why = f"{leaving} will be removed once all members are serving and their hashes have been compared"
         return replace(compare_hashes(state) or wait(state, Action.COMPARE_HASHES, why, soon=True), under_way=True)
     return compare_hashes(state) if state.record.joining and not is_in_doubt(state) else None
 

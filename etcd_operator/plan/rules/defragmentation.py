@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 _ACTION = Action.DEFRAGMENT
 
 _WHY = {
-    RoundCause.FRAGMENTED: "much of the database is free",
-    RoundCause.REQUESTED: "a user has asked for it",
+    RoundCause.FRAGMENTED: "much of the database is free space",
+    RoundCause.REQUESTED: "a user requested it",
     RoundCause.NO_SPACE: "the database has reached its quota",
 }
 
@@ -89,7 +89,7 @@ def _next_turn(state: ClusterState, membership: Membership, running: Round) -> P
 def _during_turn(state: ClusterState, running: Round, turn: Turn) -> Plan | None:
     membership, pod = state.membership, state.observed.pods.get(turn.member)
     if turn.member not in state.record.voters:
-        return _saving(state, replace(running, turn=None), f"{turn.member} has left")
+        return _saving(state, replace(running, turn=None), f"{turn.member} was removed")
     if pod is None or pod.meta.deleting:
         return None
     if pod.meta.uid == turn.pod_uid:
@@ -106,7 +106,10 @@ def _during_turn(state: ClusterState, running: Round, turn: Turn) -> Plan | None
 
 def _after_turn(state: ClusterState, running: Round, turn: Turn, freed: int) -> Plan:
     if freed <= 0:
-        failure = f"{turn.member} has restarted, but its file is no smaller: kubectl logs {turn.member} may say why"
+        failure = (
+            f"{turn.member} has restarted, but its database file is no smaller. To find out why, run kubectl logs "
+            f"{turn.member}"
+        )
         return _finish(state, replace(running, failure=failure))
     pending = tuple(name for name in running.pending if name != turn.member)
     done = replace(running, pending=pending, turn=None, freed=running.freed + freed)
@@ -152,7 +155,7 @@ def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -
 
 def _finish(state: ClusterState, running: Round) -> Plan:
     done = replace(running, pending=(), turn=None, finished_at=now(state))
-    result = f"has freed {_size(done.freed)}" if done.freed else "has ended: no member needed it"
+    result = f"has freed {_size(done.freed)}" if done.freed else "has finished: no member needed it"
     return _saving(state, done, done.failure or f"the defragmentation {result}")
 
 
@@ -198,4 +201,4 @@ def await_round(state: ClusterState) -> Plan | None:
     wanted = running or (membership and defragmentation.need(state, membership))
     cause = wanted.cause if wanted and (running or wanted.cause is not RoundCause.FRAGMENTED) else None
     why = membership and cause and _hindrance(state, membership, cause)
-    return wait(state, Action.WAIT_FOR_MAINTENANCE, f"the defragmentation waits: {why}") if why else None
+    return wait(state, Action.WAIT_FOR_MAINTENANCE, f"the defragmentation is waiting: {why}") if why else None

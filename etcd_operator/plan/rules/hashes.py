@@ -60,7 +60,7 @@ def _record_members(state: ClusterState) -> Plan | None:
     trusted = tuple(name for name in before.trusted if name not in state.observed.findings.lagging)
     why = f"{', '.join(unchecked)} starts without etcd's check of its data, and the operator compares the hashes"
     changed = replace(before, unchecked=unchecked, compared=compared, trusted=trusted)
-    return _saving(state, changed, why if failing else "a member was away, so it counts as not compared")
+    return _saving(state, changed, why if failing else "a member was unavailable, so its data has to be compared again")
 
 
 def _result(state: ClusterState, membership: Membership, comparison: Comparison) -> Plan | None:
@@ -105,7 +105,7 @@ def _name_damaged(state: ClusterState, membership: Membership) -> Plan | None:
     found = replaceable(state) if {*before.compared} == membership.serving else ()
     if not found or why_not_repaired(state):
         return None
-    why = f"{', '.join(found)} will be replaced: a quorum has other data"
+    why = f"{', '.join(found)} will be replaced: a quorum has different data"
     return _saving(state, replace(before, damaged=found, repaired_at=now(state)), why)
 
 
@@ -130,7 +130,7 @@ def _saving(state: ClusterState, hashes: HashCheck, why: str, *, cleared: Iterab
     """Return the plan that saves `hashes`, and removes the doubt from the claims of the `cleared` members."""
     patch = {"metadata": {"annotations": verdict_annotations(None)}}
     steps = tuple(
-        Patch(Kind.CLAIM, state.observed.claims[name].meta, patch, f"the data of {name} is right")
+        Patch(Kind.CLAIM, state.observed.claims[name].meta, patch, f"the data of {name} is correct")
         for name in cleared
         if state.saved_states.get(name) in BY_HASH
     )

@@ -89,7 +89,7 @@ def stop_all(state: ClusterState) -> Plan | None:
         Delete(Kind.POD, pod.meta, f"replicas is 0: {pod.meta.name} stops") for pod in pods if not pod.meta.deleting
     )
     if stopping:
-        return Plan(Action.HIBERNATE, "replicas is 0: all members stop, and every volume is kept", record, stopping)
+        return Plan(Action.HIBERNATE, "replicas is 0: stopping all members. Every volume is kept", record, stopping)
     return None
 
 
@@ -97,8 +97,8 @@ def _keep_running(state: ClusterState, at_risk: list[str]) -> Plan:
     """Stop no member if that would delete a volume."""
     names = ", ".join(sorted(at_risk))
     why = (
-        f"the claim of {names} is being deleted, and its data with it when the Pod ends; save the data, or delete that "
-        "Pod yourself"
+        f"the claim of {names} is being deleted, and its data will be lost when the Pod stops. Save the data, or "
+        "delete that Pod yourself"
     )
     message = f"replicas is 0, and no member is stopped: {why}"
     return Plan(
@@ -113,6 +113,7 @@ def stay_hibernated(state: ClusterState) -> Plan:
         return Plan(Action.HIBERNATED, "replicas is 0: no member runs, and every volume is kept", state.record)
     away = {name: outage.message for name in names if (outage := node_outage(state, name))}
     blocked = tuple(
-        Blocker(f"stop {name}", BlockReason.NODE, f"its Pod can't end: {message}") for name, message in away.items()
+        Blocker(f"stop {name}", BlockReason.NODE, f"its Pod can't terminate: {message}")
+        for name, message in away.items()
     )
     return Plan(Action.HIBERNATE, f"waiting for {', '.join(names)} to stop", state.record, blocked=blocked)

@@ -26,7 +26,9 @@ def with_policies(state: ClusterState, plan: Plan) -> Plan:
     if cluster.spec.paused or cluster.meta.deleting:
         return plan
     if isinstance(found, Unknown):
-        message = f"NetworkPolicies can't be read: {found.reason}; update the operator's role to that of its release"
+        message = (
+            f"NetworkPolicies can't be read: {found.reason}. Update the operator's role to match the operator's release"
+        )
         blocker = Blocker("apply spec.networkPolicy", BlockReason.REJECTED_BY_KUBERNETES, message)
         return replace(plan, blocked=(*plan.blocked, blocker))
     steps = tuple(_steps(state, found))

@@ -120,7 +120,7 @@ def _missing(state: ClusterState) -> Iterator[Step]:
     observed, identity, spec = state.observed, state.identity, state.spec
     if identity.client_service not in observed.services:
         service = client_service(identity, spec.service)
-        yield Create(Kind.SERVICE, identity.client_service, service, "what applications connect to")
+        yield Create(Kind.SERVICE, identity.client_service, service, "applications connect to it")
     if identity.disruption_budget not in observed.budgets:
         budget = disruption_budget(identity, voters=_voters(state) or len(state.record.voters))
         yield Create(Kind.BUDGET, identity.disruption_budget, budget, "it keeps a quorum running during drains")

@@ -179,7 +179,7 @@ def _addresses_known(state: ClusterState, member: str) -> bool:
 def _wrong(state: ClusterState, member: str, pod: Pod) -> str | None:
     """Return why the Pod must be replaced; None if it can stay."""
     if pod.finished and not _is_healthy(state, member):
-        return f"the Pod of {member} has ended"
+        return f"the Pod of {member} has terminated"
     cause = None if pod.problem is None else pod.problem.cause
     if cause is Cause.DATA_LOST and may_bootstrap(state, member) and not pod.first_start:
         return f"{member} may start on an empty volume, but its Pod can't"
@@ -223,7 +223,7 @@ def _make_room_reason(state: ClusterState, member: str) -> str | None:
     for voter in record.voters:
         pod = observed.pods.get(voter) or observed.restore_pods.get(voter)
         if pod is not None and pod.problem is not None and pod.problem.cause is Cause.UNSCHEDULABLE:
-            return f"there is no place for {voter}, which has to start first"
+            return f"no node has room for {voter}, which has to start first"
     return None
 
 

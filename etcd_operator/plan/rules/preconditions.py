@@ -24,7 +24,7 @@ def check_preconditions(state: ClusterState) -> Plan | None:
             Action.DELETING, "the EtcdCluster is being deleted, and Kubernetes deletes its objects", state.record
         )
     if state.spec.paused:
-        message = "spec.paused is true: the operator changes nothing"
+        message = "spec.paused is true, so the operator won't change anything"
         return _blocked_plan(state, Action.PAUSED, Blocker("reconcile", BlockReason.PAUSED, message))
     asked, record = cluster.spec.version, state.record
     if not record.bootstrapped and record.target_version != asked and (why := unsafe_version_reason(state)):
@@ -50,11 +50,10 @@ def _earlier_volumes(state: ClusterState) -> Blocker | None:
     uids = sorted({each.cluster_uid for each in kept})
     since = min(each.data_since for each in kept if each.data_since is not None)
     message = (
-        f"an earlier cluster with this name has left data in {', '.join(sorted(each.name for each in kept))} (created "
-        f"{since:%Y-%m-%d %H:%M} UTC), which may be newer than any backup. To continue with it, see "
-        "status.recovery. To keep it and start without it, set "
-        f"bootstrap.replaces to [{', '.join(uids)}]. To delete it permanently: "
-        f"kubectl delete pvc -l '{CLUSTER_UID} in ({','.join(uids)})'"
+        f"an earlier cluster with this name has left data in {', '.join(sorted(each.name for each in kept))} "
+        f"(created {since:%Y-%m-%d %H:%M} UTC), which may be newer than any backup. To continue with that data, see "
+        f"status.recovery. To keep the data but start without it, set bootstrap.replaces to [{', '.join(uids)}]. To "
+        f"delete the data permanently, run: kubectl delete pvc -l '{CLUSTER_UID} in ({','.join(uids)})'"
     )
     return Blocker("start the cluster", BlockReason.EARLIER_VOLUMES, message)
 
@@ -64,14 +63,14 @@ def _record_lost(state: ClusterState) -> Blocker | None:
     remains = _remains(state)
     if not (state.record.voters or state.record.pending_cleanup) and remains:
         message = (
-            f"status.membership is gone, but {remains} of this cluster exists: "
-            "restore status.membership.voters and status.clusterID"
+            f"status.membership is gone, but {remains} of this cluster exists. Restore status.membership.voters and "
+            "status.clusterID"
         )
         return Blocker("initialize the cluster", BlockReason.STATUS_LOST, message)
     proof = _bootstrapped_once(state)
     if proof and not state.record.accepts_clients:
         message = (
-            f"status.clusterID is gone, but {proof} shows that the cluster has bootstrapped: set status.clusterID again"
+            f"status.clusterID is gone, but {proof} shows that the cluster has bootstrapped. Set status.clusterID again"
         )
         return Blocker("start the members", BlockReason.STATUS_LOST, message)
     return None
@@ -106,16 +105,18 @@ def _conflict(state: ClusterState, unowned: UnownedObject) -> Blocker:
     if unowned.data_since is not None:
         message = (
             f"{what} has the data of an earlier cluster with this name (UID {unowned.cluster_uid}, created "
-            f"{unowned.data_since:%Y-%m-%d %H:%M} UTC): save the data, or delete the claim if you don't need it"
+            f"{unowned.data_since:%Y-%m-%d %H:%M} UTC). Save the data, or delete the claim if you don't need it"
         )
         return Blocker(f"create {what}", BlockReason.EARLIER_VOLUMES, message)
     if unowned.cluster_uid and unowned.cluster_uid != state.identity.uid:
         message = (
-            f"{what} belongs to an earlier cluster of this name (UID {unowned.cluster_uid}): delete it, or wait until "
-            "Kubernetes does"
+            f"{what} belongs to an earlier cluster of this name (UID {unowned.cluster_uid}). Delete it, or wait for "
+            "Kubernetes to delete it"
         )
         return Blocker(f"create {what}", BlockReason.STALE_OBJECT, message)
-    message = f"{what} has this cluster's labels but isn't owned by it: delete it, or recreate it under another name"
+    message = (
+        f"{what} has this cluster's labels but isn't owned by it. Delete the object, or recreate it under another name"
+    )
     return Blocker(f"create {what}", BlockReason.NAME_CONFLICT, message)
 
 

@@ -73,7 +73,7 @@ def _learner(state: ClusterState, membership: Membership) -> Plan:
     budget = state.observed.budgets.get(state.identity.disruption_budget)
     if budget is None or budget.min_available < quorum(membership.size + 1):
         return wait(
-            state, Action.PROMOTE_LEARNER, f"{name} is promoted when the disruption budget counts it", soon=True
+            state, Action.PROMOTE_LEARNER, f"{name} will be promoted once the disruption budget includes it", soon=True
         )
     why = f"{name} has caught up and becomes a voter"
     return act(state, Action.PROMOTE_LEARNER, Promote(name, membership.learners[name].id, why))
@@ -105,7 +105,7 @@ def _graceful_removal(state: ClusterState, membership: Membership, removal: Remo
     if name == membership.leader:
         target = leadership_target(state, membership)
         if target is None:
-            return wait(state, Action.SCALE_DOWN, f"{name} leads, and no other voter can take over", soon=True)
+            return wait(state, Action.SCALE_DOWN, f"{name} is the leader, and no other voter can take over", soon=True)
         return act(state, Action.SCALE_DOWN, transfer_leadership(membership, target, f"{name} is being removed"))
     pod, remaining = state.observed.pods.get(name), len(membership.remaining | {name})
     if pod is not None and pod.meta.deleting:

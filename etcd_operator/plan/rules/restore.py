@@ -78,7 +78,7 @@ def select_backup(state: ClusterState) -> Plan | None:
 
 def _waiting(state: ClusterState, backup: Backup, search: RestorePod | None) -> Plan:
     """Wait for a backup. What the store has answered so far is outdated once that is complete."""
-    why = f"waiting for the backup {backup.path}, which is still running: to go on without it, delete its EtcdBackup"
+    why = f"waiting for the backup {backup.path}, which is still running. To continue without it, delete its EtcdBackup"
     step = None if search is None else deletion(state, search, f"{backup.meta.name} is still running")
     steps = () if step is None else (step,)
     return Plan(Action.FIND_BACKUP, why, state.record, steps, requeue_after=1.0, awaits=Awaited.BACKUP)
@@ -304,7 +304,7 @@ def disarm_alarms(state: ClusterState) -> Plan | None:
     alarms = state.observed.etcd.alarms
     if not alarms:
         return None
-    why = f"the alarm {', '.join(alarms)} came with the backup"
+    why = f"the alarm {', '.join(alarms)} was restored with the backup"
     return act(state, Action.DISARM_ALARMS, DisarmAlarms(membership.leader, why))
 
 

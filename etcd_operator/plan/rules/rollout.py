@@ -37,7 +37,7 @@ def restart_next(state: ClusterState) -> Plan | None:
     if not following.may_stop_traffic:
         return _awaiting(state, following)
     if not quorum_remains(membership, member):
-        return wait(state, _ACTION, f"{member} doesn't restart yet ({following.message}): {_numbers(membership)}")
+        return wait(state, _ACTION, f"{member} can't restart yet ({following.message}): {_numbers(membership)}")
     plan = _in_turn(state, membership, following)
     return plan and _with_dry_run(state, member, plan)
 

@@ -17,7 +17,7 @@ _ANNOTATE = re.compile(r"kubectl -n \S+ annotate (?:--overwrite )?etcd \S+ (?:--
 
 
 def follow_status(cluster, tried):
-    """Take one of the ways out that the status names, and return whether there is one.
+    """Take one of the recovery options that the status names, and return whether there is one.
 
     `tried` has the restores that were applied before: one that has failed isn't applied again.
     """
@@ -50,7 +50,7 @@ def _access(cluster):
 
 def _settings(cluster):
     world = cluster.world
-    if _says(cluster, "set spec.maintenance to {}") or _says(cluster, "replaceCorrupt is false"):
+    if _says(cluster, "Set spec.maintenance to {}") or _says(cluster, "replaceCorrupt is false"):
         return cluster.do("maintenance", "on")
     if _says(cluster, "set storage.resize: Replace"):
         return cluster.do("replace volumes")

@@ -136,7 +136,7 @@ CHANGES_IN_PROGRESS = {
 
 @pytest.mark.parametrize(("name", "record"), CHANGES_IN_PROGRESS.items())
 def test_a_record_with_a_change_in_progress_is_not_clean(name: str, record: MembershipRecord) -> None:
-    status = status_of(an_observation(), Plan(Action.STABLE, "everything is as specified", record))
+    status = status_of(an_observation(), Plan(Action.STABLE, "the cluster matches its spec", record))
     with pytest.raises(AssertionError, match=name):
         record_is_clean(status)
 

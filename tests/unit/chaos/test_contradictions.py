@@ -35,7 +35,7 @@ STABLE = an_observation(Stage.STABLE)
 
 def status_at(observed: Observation) -> dict[str, Any]:
     """Return the status that the operator writes at this moment."""
-    return status_of(observed, Plan(Action.STABLE, "everything is as specified", observed.cluster.record))
+    return status_of(observed, Plan(Action.STABLE, "the cluster matches its spec", observed.cluster.record))
 
 
 def answers(observed: Observation) -> dict[str, Answer]:

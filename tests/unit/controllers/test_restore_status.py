@@ -58,7 +58,7 @@ def report(observed, request=None, status=None, others=(), endpoints=frozenset({
     ("observed", "phase", "words"),
     [
         (asked(SERVING, clusterID="abc"), "Rejected", f"has the ID {ID}"),
-        (asked(SERVING, VOLUMES), "Pending", "a quorum serves: checking"),
+        (asked(SERVING, VOLUMES), "Pending", "a quorum, which the"),
         (asked(with_spec(SERVING, paused=True)), "Pending", "is paused"),
         (asked(stopped(with_spec(SERVING, replicas=0))), "Pending", "is hibernated"),
         (asked(an_observation(Stage.EMPTY)), "Pending", "no cluster ID yet"),
@@ -97,7 +97,7 @@ def test_only_blockers_of_the_restore_are_reported_while_it_prepares():
     ("majority", "source", "last", "lost"),
     [
         (True, "7", 700, "nothing"),
-        (False, "7", 700, "possibly the last writes"),
+        (False, "7", 700, "possibly the most recent writes"),
         (False, "7", 703, "at least 3 revisions"),
         (False, "6", 703, "all writes to cluster 7"),
     ],

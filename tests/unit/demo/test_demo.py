@@ -27,7 +27,7 @@ def status(**changes: Any) -> dict[str, Any]:
     return {
         "phase": "Running",
         "members": [MEMBER],
-        "plan": {"action": "Stable", "message": "everything is as specified"},
+        "plan": {"action": "Stable", "message": "the cluster matches its spec"},
         "conditions": [condition(kind, value) for kind, value in CONDITIONS.items()],
         **changes,
     }
@@ -55,9 +55,9 @@ def test_the_demo_manifest_has_four_lines() -> None:
 def test_a_log_has_one_line_for_each_change_of_the_plan():
     waiting = {"action": "WaitForMember", "message": "orders-x7k2p is starting"}
     assert plain(status(), status(plan=waiting), status(plan=waiting), status()) == [
-        "  0.0 s  Plan: Stable, everything is as specified",
+        "  0.0 s  Plan: Stable, the cluster matches its spec",
         "  1.0 s  Plan: WaitForMember, orders-x7k2p is starting",
-        "  3.0 s  Plan: Stable, everything is as specified",
+        "  3.0 s  Plan: Stable, the cluster matches its spec",
     ]
 
 

@@ -79,7 +79,7 @@ def test_a_later_success_takes_the_finding_back():
         (
             "WrongIdentity",
             "",
-            "put the right private key into identity.txt of Secret key, and the operator tries again",
+            "Put the right private key into identity.txt of Secret key, and the operator will retry",
         ),
         ("WrongIdentity", "", "delete the EtcdRestore, and in a new one set backup.identitySecretName to another"),
         ("NoHash", "", "delete the EtcdRestore, and in a new one set backup.skipHashCheck to true"),

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_operator.api.conditions import BlockReason
+from etcd_operator.api.conditions import BlockReason, blocker_text
 from etcd_operator.observation import Cause, Problem, Unknown
 from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.model import Blocker
@@ -83,17 +83,18 @@ def test_no_blocker_is_reported_in_normal_operation(observed: Observation) -> No
 
 
 def test_a_missing_quorum_is_reported() -> None:
-    message = (
-        "no quorum of members responds, so the operator adds, removes and replaces no member, and deletes no data; "
-        "status.recovery has the ways out"
-    )
+    advice = "The operator won't change anything. To see your recovery options, run `kubectl etcd restore orders`."
+    message = f"The cluster has no quorum that responds, although 3 of 3 members are running. {advice}"
     assert blocks(not_responding(STABLE)) == [Blocker("change the members", BlockReason.NO_QUORUM, message)]
+    first = blocks(replace(not_responding(STABLE), pods={A: STABLE.pods[A]}))[0]
+    message = f"The cluster has lost its quorum: 1 of 3 members is running. {advice}"
+    assert blocker_text(first.action, first.message) == message
 
 
 def test_enabled_authentication_is_reported_with_a_fix() -> None:
     (block,) = blocks(rejecting(STABLE))
     assert (block.action, block.reason) == ("change the members", BlockReason.REJECTED_BY_ETCD)
-    assert "run etcdctl auth disable" in block.message
+    assert "Run etcdctl auth disable" in block.message
 
 
 def test_an_unmanaged_member_is_reported_with_its_address_and_a_fix() -> None:
@@ -103,7 +104,7 @@ def test_an_unmanaged_member_is_reported_with_its_address_and_a_fix() -> None:
     assert (block.action, block.reason) == ("change the members", BlockReason.UNMANAGED_MEMBER)
     assert block.message == (
         "etcd has a member that the operator didn't add: abc at https://10.0.0.9:2380, other at https://10.0.0.8:2380. "
-        "If it is one of this cluster's own members, restore its peer URL with etcdctl member update abc; otherwise "
+        "If it is one of this cluster's own members, restore its peer URL with etcdctl member update abc. Otherwise "
         "remove it with etcdctl member remove abc"
     )
 
@@ -172,13 +173,13 @@ def test_a_member_without_a_pod_is_not_reported_as_on_a_lost_node() -> None:
     assert blocks(replace(without(not_responding(STABLE, C), Kind.POD, C), nodes=FORBIDDEN)) == []
 
 
-CANNOT_REJOIN = "it can't rejoin; the operator replaces it if the other members have a quorum"
+CANNOT_REJOIN = "The member can't rejoin. The operator will replace it if the other members have a quorum"
 
 
 def test_corrupt_data_is_reported_with_the_message_of_the_pod() -> None:
     damaged = a_pod(C, running=False, problem=Problem(Cause.DATA_CORRUPTED, "the WAL is torn"))
     found = blocks(having(not_responding(STABLE, C), damaged))
-    assert found == [Blocker(f"start {C}", BlockReason.DATA_CORRUPTED, f"the WAL is torn; {CANNOT_REJOIN}")]
+    assert found == [Blocker(f"start {C}", BlockReason.DATA_CORRUPTED, f"the WAL is torn. {CANNOT_REJOIN}")]
 
 
 def test_an_unschedulable_joining_member_is_reported_with_the_message_of_kubernetes() -> None:

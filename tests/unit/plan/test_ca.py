@@ -174,7 +174,7 @@ OBSTACLES = {
 def test_a_stage_does_not_end_without_proof(obstacle):
     assert len(update_cas(cluster_state(stage(3))).steps) == 2
     plan = update_cas(cluster_state(OBSTACLES[obstacle](stage(3))))
-    assert plan is None or (not plan.steps and "waits for" in plan.message)
+    assert plan is None or (not plan.steps and "waiting for" in plan.message)
 
 
 def test_no_stage_ends_and_no_rotation_starts_beside_the_members_of_a_restore():

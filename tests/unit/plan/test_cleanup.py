@@ -77,7 +77,7 @@ def test_a_cluster_without_removed_members_needs_no_cleanup() -> None:
 
 def test_the_pod_of_a_removed_member_is_deleted_first_and_gracefully() -> None:
     plan = cleanup_plan(REMOVED)
-    assert plan.steps == (Delete(Kind.POD, REMOVED.pods[D].meta, f"{D} has left"),)
+    assert plan.steps == (Delete(Kind.POD, REMOVED.pods[D].meta, f"{D} was removed"),)
     assert (plan.action, plan.message) == ("CleanUp", f"deleting the objects of removed members: {D}")
     assert plan.record == REMOVED.cluster.record
 
@@ -218,7 +218,7 @@ def test_an_unrecorded_members_object_is_deleted(kind: str, observed: Observatio
     """A request that reached Kubernetes late can have created it."""
     plan = cleanup_plan(observed)
     assert deletions(plan) == {f"delete {kind} {E}"}
-    assert plan.steps[0].why == f"no record names {E}"
+    assert plan.steps[0].why == f"{E} isn't in status.membership"
 
 
 def test_an_unrecorded_members_claim_is_deleted_if_it_never_had_a_volume() -> None:

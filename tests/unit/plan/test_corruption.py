@@ -106,9 +106,9 @@ def test_a_trusted_quorum_names_the_damaged_member():
 @pytest.mark.parametrize(
     ("observed", "words"),
     [
-        (recorded(ALARM, hashes=replace(DIFFER, trusted=(A, C))), "may have copied a damaged leader"),
+        (recorded(ALARM, hashes=replace(DIFFER, trusted=(A, C))), "may have copied its data from a damaged leader"),
         (recorded(ALARM, hashes=replace(DIFFER, groups=((A,), (B,), (C,)))), "No trusted majority"),
-        (recorded(ALARM, hashes=replace(DIFFER, repaired_at=YESTERDAY)), "look for a common cause"),
+        (recorded(ALARM, hashes=replace(DIFFER, repaired_at=YESTERDAY)), "Look for a common cause"),
         (settings(recorded(ALARM, hashes=DIFFER), replaceCorrupt=False), "replaceCorrupt is false"),
         (recorded(ALARM, hashes=replace(DIFFER, groups=())), "are equal. If the data is right"),
     ],

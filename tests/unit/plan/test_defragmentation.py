@@ -96,7 +96,7 @@ def test_routine_rounds_are_a_day_apart(hours, begins):
 
 def test_a_round_that_restarted_no_member_says_so_and_delays_no_other():
     decision = decide(recorded(CALM, round=ROUND))
-    assert decision.message == "the defragmentation has ended: no member needed it"
+    assert decision.message == "the defragmentation has finished: no member needed it"
     assert round_of(recorded(FRAGMENTED, round=decision.record.maintenance.round)) == ROUND
 
 
@@ -106,7 +106,7 @@ def test_a_round_that_restarted_no_member_says_so_and_delays_no_other():
         (found(FULL, compacted=1), "set etcd.quota to 2Gi"),
         (changed(found(FULL, compacted=1), storage={"size": "3Gi"}), "2Gi and storage.size to at least 5Gi"),
         (changed(found(RUNS_WITH_1GI, compacted=1), etcd={"quota": "2Gi"}), "have restarted with the quota of 2Gi"),
-        (in_turn(not_responding(COMPACTED, B), pod_uid="old", started=True), "the members are being defragmented"),
+        (in_turn(not_responding(COMPACTED, B), pod_uid="old", started=True), "The members are being defragmented"),
     ],
     ids=["a large volume", "a small volume", "the quota is raised", "a planned restart"],
 )
@@ -134,7 +134,7 @@ def test_each_value_of_the_annotation_starts_one_round():
             "CannotDefragment",
             "storage.size",
         ),
-        (settings(FRAGMENTED, window=NIGHT | {"schedule": "0 2 30 2 *"}), BlockReason.INVALID_WINDOW, "names no time"),
+        (settings(FRAGMENTED, window=NIGHT | {"schedule": "0 2 30 2 *"}), BlockReason.INVALID_WINDOW, "never matches"),
         (settings(FRAGMENTED, window=NIGHT | {"timeZone": "Mars"}), BlockReason.INVALID_WINDOW, '"Mars" is unknown'),
     ],
     ids=["a known defect", "no room", "no such day", "no such zone"],
@@ -212,11 +212,11 @@ def test_a_full_database_is_compacted_on_every_member_at_any_time():
 @pytest.mark.parametrize(
     ("observed", "words"),
     [
-        (recorded(changed(FULL, maintenance=None), hashes=Maintenance().hashes), "set spec.maintenance"),
+        (recorded(changed(FULL, maintenance=None), hashes=Maintenance().hashes), "Set spec.maintenance"),
         (settings(FULL, compactOnNoSpace=False), "compactOnNoSpace is false"),
         (found(FULL, compacted=1), "set etcd.quota to 2Gi"),
         (recorded(COMPACTED, repairs=(NOW - timedelta(hours=3),) * 3), "3 times within a day"),
-        (not_responding(all_report(FULL, db_size=MI), C), f"waits for {C}"),
+        (not_responding(all_report(FULL, db_size=MI), C), f"waiting for {C}"),
     ],
     ids=["no maintenance", "no compaction", "live data", "too often", "a member that may be full"],
 )

@@ -122,7 +122,9 @@ def unused_volumes(observed):
 
 def test_the_status_says_why_a_claim_is_kept():
     kept = having(CALM, a_claim(D))
-    assert f"{D} is kept: the remaining members weren't shown to have the same data" in unused_volumes(kept)
+    assert f"{D} is kept: the operator couldn't verify that the remaining members have the same data" in unused_volumes(
+        kept
+    )
     assert "differs" in unused_volumes(with_state(kept, D, "Damaged"))
 
 

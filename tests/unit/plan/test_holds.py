@@ -174,4 +174,4 @@ def test_the_manual_has_the_same_table():
 def test_a_requested_defragmentation_says_that_it_waits_for_a_member_that_crashes():
     crashing = replace(CALM.pods[B], running=False, problem=Problem(Cause.CRASHING, "it exits"))
     plan = decide(annotated(having(not_responding(CALM, B), crashing), DEFRAGMENT))
-    assert "the defragmentation waits: a member isn't healthy" in plan.message
+    assert "the defragmentation is waiting: a member isn't healthy" in plan.message

@@ -116,7 +116,7 @@ def test_no_member_is_stopped_if_that_would_delete_a_members_data(observed: Obse
     plan = decide(having(with_zero_replicas(observed), a_claim(B, deleting=True)))
     assert (plan.action, plan.steps) == ("Blocked", ())
     assert plan.blocked[0].reason == BlockReason.DATA_LOST
-    assert f"the claim of {B} is being deleted, and its data with it when the Pod ends" in plan.message
+    assert f"the claim of {B} is being deleted, and its data will be lost when the Pod stops" in plan.message
 
 
 def test_a_claim_that_is_being_deleted_does_not_block_hibernation_if_its_pod_stops_anyway() -> None:
@@ -129,7 +129,7 @@ def test_a_pod_that_cannot_end_on_a_lost_node_is_reported() -> None:
     observed = having(stopped(with_zero_replicas(on_nodes(STABLE))), a_pod(B, deleting=True, node="node-2"), lost_node)
     (block,) = decide(observed).blocked
     assert (block.action, block.reason) == (f"stop {B}", BlockReason.NODE)
-    assert block.message == "its Pod can't end: node node-2 has not been ready since 2026-11-22 12:00:00 UTC"
+    assert block.message == "its Pod can't terminate: node node-2 has not been ready since 2026-11-22 12:00:00 UTC"
 
 
 def test_the_when_deleted_policy_applies_while_a_pod_cannot_end() -> None:

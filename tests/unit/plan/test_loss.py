@@ -78,10 +78,10 @@ def after_force_deletion(node: Node) -> Observation:
 
 
 DATA_LOST: dict[str, tuple[Observation, str]] = {
-    "its claim is gone": (without(DOWN, Kind.CLAIM, C), f"the claim of {C} is gone, and its data with it"),
+    "its claim is gone": (without(DOWN, Kind.CLAIM, C), f"the claim of {C} is gone, so its data is lost"),
     "its claim and its Pod are gone": (
         without(without(DOWN, Kind.CLAIM, C), Kind.POD, C),
-        f"the claim of {C} is gone, and its data with it",
+        f"the claim of {C} is gone, so its data is lost",
     ),
     "the volume of its claim is gone": (
         having(DOWN, a_claim(C, lost=True)),

@@ -105,7 +105,10 @@ def test_a_learner_with_nine_tenths_of_the_leaders_log_is_promoted() -> None:
 
 @pytest.mark.parametrize("budget", [0, 1, 2])
 def test_a_learner_is_not_promoted_before_the_disruption_budget_counts_it(budget: int) -> None:
-    assert wait_message(next_change(learning(budget=budget))) == f"{D} is promoted when the disruption budget counts it"
+    assert (
+        wait_message(next_change(learning(budget=budget)))
+        == f"{D} will be promoted once the disruption budget includes it"
+    )
 
 
 def test_a_learner_is_not_promoted_without_a_disruption_budget() -> None:

@@ -103,7 +103,7 @@ def test_the_leader_is_not_stopped_while_no_other_voter_can_take_over() -> None:
     observed = led_by(leaving(FIVE, E), E)
     for name in (A, B, C, D):
         observed = reporting(observed, name, raft_applied_index=1)
-    assert wait_message(next_change(observed)) == f"{E} leads, and no other voter can take over"
+    assert wait_message(next_change(observed)) == f"{E} is the leader, and no other voter can take over"
 
 
 def test_one_of_two_members_is_removed_from_etcd_before_it_stops() -> None:

@@ -232,12 +232,15 @@ def test_a_store_that_cannot_be_read_is_reported() -> None:
     ("change", "words"),
     [
         ({"state": "Failed", "restoreTest": {"message": "etcd panicked"}}, "can't be restored: etcd panicked"),
-        ({"state": "Damaged", "problem": "its data object is missing"}, "missing; set bootstrap.restore.path to an"),
+        (
+            {"state": "Damaged", "problem": "its data object is missing"},
+            "missing. To continue, set bootstrap.restore.path to an",
+        ),
         ({"data": {"file": "snapshot-1.db.zst.age"}}, "set bootstrap.restore.identitySecretName"),
         ({"etcd": {"version": "3.7.5"}}, "set version to 3.7.5 or newer"),
         ({"etcd": {"version": "3.8.0-rc.1"}}, "comes from etcd 3.8.0-rc.1, which 3.6.18 can't read"),
         ({"etcd": {"version": "4.0.0"}}, "comes from etcd 4.0.0, which 3.6.18 can't read"),
-        ({"snapshot": {"sizeBytes": 2**33, "revision": 700}}, "set storage.size to twice the backup"),
+        ({"snapshot": {"sizeBytes": 2**33, "revision": 700}}, "Set storage.size to twice the size of the backup"),
     ],
 )
 def test_a_backup_that_cannot_be_restored_is_reported_before_anything_is_created(change: Json, words: str) -> None:
@@ -341,7 +344,7 @@ def test_a_pod_that_restored_another_backup_does_not_count() -> None:
         ({}, {"alarms": ["CORRUPT"]}, "acceptCorrupt"),
         ({"tls": {"client": "Server"}}, {"authentication": True}, "tls.client: Mutual"),
         ({"version": "3.5.37"}, {"storageVersion": "3.6.0"}, "set version to 3.6.0 or newer"),
-        ({"etcd": {"quota": "1Gi"}}, {}, "set a larger etcd.quota"),
+        ({"etcd": {"quota": "1Gi"}}, {}, "Set a larger etcd.quota"),
     ],
 )
 def test_etcd_does_not_start_on_data_that_it_could_not_use(spec: Json, snapshot: Json, words: str) -> None:
@@ -487,7 +490,7 @@ def test_a_volume_with_all_data_is_named_if_the_backup_is_gone() -> None:
     observed = with_record(restoring(), restore=replace(CHOSEN, copies=(C, B)))
     observed = after(observed, FIRST, reports={FETCH: failure("NotFound")}, error="there is no backup", ended=NOW)
     (blocker,) = decide(having(observed, a_claim(B))).blocked
-    assert blocker.message == f"there is no backup; the volume of {B} has its data, too"
+    assert blocker.message == f"there is no backup. The volume of {B} also has its data"
 
 
 @pytest.mark.parametrize("container", [RESTORE, DEFRAGMENT])
@@ -496,7 +499,7 @@ def test_an_older_backup_is_suggested_if_etcdutl_fails(container: str) -> None:
     (blocker,) = decide(after(restoring(), FIRST, failed_container=container, error="bad page", ended=NOW)).blocked
     assert blocker.reason is BlockReason.RESTORE_FAILED
     assert blocker.message == (
-        f"etcdutl failed on {PATH}: bad page; if the backup is the cause, set bootstrap.restore.path to an older one"
+        f"etcdutl failed on {PATH}: bad page. If the backup is the cause, set bootstrap.restore.path to an older backup"
     )
 
 
@@ -551,7 +554,7 @@ def test_joining_members_make_room_for_the_first_one() -> None:
     crowded_out = after(observed, FIRST, problem=NO_PLACE)
     plan = decide(crowded_out)
     assert {claim, pod} & steps_of(plan) == {claim}
-    assert f"there is no place for {FIRST}" in plan.message
+    assert f"no node has room for {FIRST}" in plan.message
     assert {claim, pod} & steps_of(decide(having(crowded_out, a_claim(B, deleting=True)))) == {pod}
     waiting = decide(without(crowded_out, Kind.POD, B))
     assert not steps_of(waiting) & {claim, pod, f"create Pod {B}"}

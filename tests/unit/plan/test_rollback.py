@@ -209,7 +209,7 @@ def test_a_gated_pod_is_recreated_if_the_record_is_gone():
 def test_another_value_accepts_nothing(value):
     decision = decide(annotated(contained(), value))
     assert decision.record.rolled_back
-    assert f"another value than {timestamp(SINCE)}" in decision.blocked[0].message
+    assert f"current value isn't {timestamp(SINCE)}" in decision.blocked[0].message
 
 
 def test_after_the_acceptance_clients_connect_and_the_held_member_is_replaced():

@@ -229,7 +229,7 @@ def test_a_member_that_does_not_respond_is_not_restarted_without_a_healthy_quoru
     numbers = "1 of 3 voters healthy, quorum is 2"
     assert (
         wait_message(restart_plan(not_responding(CHANGED, B, C)))
-        == f"{B} doesn't restart yet (resources changed): {numbers}"
+        == f"{B} can't restart yet (resources changed): {numbers}"
     )
 
 
@@ -253,7 +253,7 @@ def test_the_leader_restarts_last_and_transfers_leadership_before() -> None:
 
 def test_no_member_of_a_cluster_of_two_restarts_and_the_plan_says_why() -> None:
     observed = with_spec(led_by(an_observation(Stage.STABLE, members=2), B), **CHANGE)
-    expected = f"{A} doesn't restart yet (resources changed): 2 of 2 voters healthy, quorum is 2"
+    expected = f"{A} can't restart yet (resources changed): 2 of 2 voters healthy, quorum is 2"
     assert wait_message(restart_plan(observed)) == expected
 
 
@@ -420,7 +420,7 @@ def test_no_member_restarts_with_a_quota_below_the_size_of_the_database() -> Non
     assert [(block.action, block.reason) for block in plan.blocked] == [
         (f"restart {name}", BlockReason.QUOTA) for name in (A, B, C)
     ]
-    assert plan.blocked[0].message.startswith("its quota would be 1Gi, but the database has 1Gi: ")
+    assert plan.blocked[0].message.startswith("its quota would be 1Gi, but the database size is 1Gi, ")
     assert decide(reporting(STABLE, B, db_size=2**40)).blocked == ()
 
 

@@ -73,8 +73,8 @@ def test_clusters_with_the_same_schedule_start_at_different_times() -> None:
 @pytest.mark.parametrize(
     ("schedule", "zone", "message"),
     [
-        ("99 * * * *", "Etc/UTC", "backup.schedule .* check its minute, and write five"),
-        ("0 0 30 2 *", "Etc/UTC", "backup.schedule .* names no time .* day-of-month"),
+        ("99 * * * *", "Etc/UTC", "backup.schedule .* Check its minute, and use five"),
+        ("0 0 30 2 *", "Etc/UTC", "backup.schedule .* never matches .* day-of-month"),
         ("0 * * * *", "Europe/Berln", "backup.timeZone .* use a name such as Europe/Berlin"),
         ("0 * * * *", "../etc/passwd", "backup.timeZone"),
     ],

@@ -54,18 +54,22 @@ def leaving(*finalizers):
 @pytest.mark.parametrize(
     ("observed", "seconds", "words"),
     [
-        (UNREACHABLE, 60, f"the operator has asked {A} at 10.244.1.7"),
-        (not_responding(STABLE, A, B, C), 60, "admit the operator's Pods to the ports 2379 and 2381"),
+        (UNREACHABLE, 60, f"the operator can't reach {A} at 10.244.1.7"),
+        (not_responding(STABLE, A, B, C), 60, "let the operator's Pods connect to the ports 2379 and 2381"),
         (ISOLATED, 120, "reach each other at port 2380"),
         (STARTING, 120, f"waiting for {C} to be ready; {C}: etcd has not started"),
         (
             leaving("example.com/keep"),
             60,
-            "PersistentVolumeClaim orders-zzzzz waits for the finalizer example.com/keep:",
+            "PersistentVolumeClaim orders-zzzzz is waiting for the finalizer example.com/keep.",
         ),
         (leaving(), 120, "waiting for Kubernetes to delete the objects of orders-zzzzz"),
-        (having(STARTING, held(STARTING.pods[C], "example.com/keep")), 60, f"Pod {C} waits for the finalizer"),
-        (replace(STABLE, cluster=held(STABLE.cluster, "example.com/keep")), 60, "EtcdCluster orders waits for the"),
+        (having(STARTING, held(STARTING.pods[C], "example.com/keep")), 60, f"Pod {C} is waiting for the finalizer"),
+        (
+            replace(STABLE, cluster=held(STABLE.cluster, "example.com/keep")),
+            60,
+            "EtcdCluster orders is waiting for the",
+        ),
     ],
 )
 def test_a_long_wait_is_blocked_with_what_was_tried(observed, seconds, words):

@@ -145,23 +145,23 @@ REJECTED: dict[str, tuple[Observation, str]] = {
     ),
     "with an alarm": (
         reporting(UP, B, errors=("memberID:1 alarm:NOSPACE ",)),
-        "etcd reports memberID:1 alarm:NOSPACE: the minor version changes when that is fixed",
+        "etcd reports memberID:1 alarm:NOSPACE. The minor version will change once the alarm is cleared",
     ),
     "while a learner catches up": (
         reporting(with_learner(with_joining(UP, D), D), D, version="3.5.37"),
-        "members are being added or removed: the minor version changes when that is done",
+        "members are being added or removed. The minor version will change after that",
     ),
     "while a joining member is not ready": (
         with_joining(UP, D, ready=False),
-        "members are being added or removed: the minor version changes when that is done",
+        "members are being added or removed. The minor version will change after that",
     ),
     "while a member is being removed": (
         with_record(UP, removing=Removal(C, RemovalCause.SCALE_DOWN, "chosen")),
-        "members are being added or removed: the minor version changes when that is done",
+        "members are being added or removed. The minor version will change after that",
     ),
     "with an unmanaged member": (
         listing(UP, *LISTED, replace(a_member("guest", learner=True), peer_urls=("https://10.0.0.9:2380",))),
-        "members are being added or removed: the minor version changes when that is done",
+        "members are being added or removed. The minor version will change after that",
     ),
 }
 
@@ -401,7 +401,7 @@ def test_without_a_quorum_only_the_way_back_and_other_releases_are_possible(aske
     observed = with_spec(not_responding(HALF_UPGRADED), version=asked)
     assert accepted(observed) == (asked if possible else "3.6.18")
     reported = [block.message for block in decide(observed).blocked if block.reason is BlockReason.VERSION_REJECTED]
-    words = "there is no quorum: until there is one, only 3.5.37 or another release of etcd 3.6 can be requested"
+    words = "there is no quorum. Until the quorum is back, you can only request 3.5.37 or another release of etcd 3.6"
     assert reported == ([] if possible else [f"still on etcd 3.6.18: {words}"])
 
 

@@ -48,7 +48,7 @@ def test_a_number_is_written_with_the_largest_unit_that_divides_it(number: int, 
 
 @pytest.mark.parametrize(
     ("number", "text"),
-    [(0, "0"), (1023, "1023"), (1024, "1.0Ki"), (24608, "24.0Ki"), (1_395_864_371, "1.3Gi"), (8 * 1024**3, "8.0Gi")],
+    [(0, "0B"), (1023, "1023B"), (1024, "1.0Ki"), (24608, "24.0Ki"), (1_395_864_371, "1.3Gi"), (8 * 1024**3, "8.0Gi")],
 )
 def test_a_size_is_rounded_for_messages(number: int, text: str) -> None:
     assert rounded(number) == text

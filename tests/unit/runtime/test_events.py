@@ -22,7 +22,7 @@ SEEN = an_observation(Stage.STABLE)
 CLUSTER = SEEN.cluster
 STEP = CreateCA("orders-peer-ca", Start(None, None, ""), {}, "missing")
 WORK = Plan(Action.CREATE_PODS, "orders-bbbbb has no Pod", CLUSTER.record, steps=(STEP,))
-IDLE = Plan(Action.STABLE, "everything is as specified", CLUSTER.record)
+IDLE = Plan(Action.STABLE, "the cluster matches its spec", CLUSTER.record)
 BLOCKER = Blocker("start orders-bbbbb", BlockReason.IMAGE, "not found")
 
 

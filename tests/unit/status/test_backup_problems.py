@@ -131,7 +131,7 @@ def test_warnings_stay_while_backups_cannot_be_read():
 def test_a_member_differs_until_it_agrees_or_is_replaced():
     member = hex_id(STABLE.etcd.views[MEMBERS[0]].status.member_id)
     found = replace(after(), agreeing=("f",), differing=(member,))
-    assert warnings(observed(found, after(2)))["MemberDataDiffers"].startswith(f"{MEMBERS[0]} had other data")
+    assert warnings(observed(found, after(2)))["MemberDataDiffers"].startswith(f"{MEMBERS[0]} had different data")
     assert warnings(observed(found, replace(after(2), agreeing=(member,)))) == {}
     assert warnings(observed(replace(found, differing=("abcdef",)))) == {}
 

@@ -29,7 +29,7 @@ def said(observed):
 def test_a_limit_that_only_the_pod_has_causes_a_warning(limits):
     message = said(running(**limits))[WarningReason.MEMORY_LIMIT_TOO_LOW]
     assert message.startswith(f"Pod {FIRST} has a memory limit of 512Mi that isn't in the spec")
-    assert message.endswith("set resources.limits.memory to 8Gi, or etcd.quota to 256Mi")
+    assert message.endswith("Set resources.limits.memory to 8Gi, or etcd.quota to 256Mi")
 
 
 @pytest.mark.parametrize(

@@ -129,7 +129,9 @@ def test_a_member_without_a_pod_on_a_lost_node_keeps_its_node_and_has_a_message(
     )
     last = status_of(observed)["members"][2]
     assert (last["phase"], last["node"]) == ("PodMissing", "node-3")
-    assert last["message"] == "no new Pod while node node-3 is lost: etcd may still run there"
+    assert (
+        last["message"] == "the Pod isn't recreated while node node-3 is lost, because etcd may still be running there"
+    )
 
 
 def test_a_hibernated_member_keeps_its_node_until_the_kubelet_reports_that_etcd_exited() -> None:

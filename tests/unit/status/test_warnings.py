@@ -61,8 +61,9 @@ def test_voters_that_share_a_node_are_reported_if_they_could_be_spread(
 def test_the_warning_says_where_how_many_and_what_to_do() -> None:
     (warning,) = warnings(placed("aab", *ONE_FREE))
     assert warning.message == (
-        "2 of 3 voters run on node node-a: if it fails, the cluster loses quorum. Members can be spread over 3 nodes: "
-        "when all are healthy, delete one member's PersistentVolumeClaim, then its Pod, and the operator replaces it"
+        "2 of 3 voters run on node node-a. If it fails, the cluster loses quorum. Members can be spread over 3 nodes. "
+        "To move a member, wait until all members are healthy, then delete that member's "
+        "PersistentVolumeClaim and then its Pod"
     )
 
 
@@ -113,10 +114,10 @@ def defects(observed):
 @pytest.mark.parametrize(
     ("version", "words"),
     [
-        ("3.5.35", "right after a defragmentation may lose writes, fixed in 3.5.37: set version to 3.5.37"),
-        ("3.6.17", "right after a defragmentation may lose writes, fixed in 3.6.18: set version to 3.6.18"),
-        ("3.7.4", "right after a defragmentation may lose writes, fixed in 3.7.5: set version to 3.7.5"),
-        ("3.6.8", "may return old data, fixed in 3.6.9: set version to 3.6.18"),
+        ("3.5.35", "right after a defragmentation may lose writes, fixed in 3.5.37. Set version to 3.5.37"),
+        ("3.6.17", "right after a defragmentation may lose writes, fixed in 3.6.18. Set version to 3.6.18"),
+        ("3.7.4", "right after a defragmentation may lose writes, fixed in 3.7.5. Set version to 3.7.5"),
+        ("3.6.8", "may return old data, fixed in 3.6.9. Set version to 3.6.18"),
     ],
 )
 def test_a_defect_of_any_member_is_reported_with_the_version_to_set(version, words):

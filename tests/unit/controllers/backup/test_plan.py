@@ -84,8 +84,8 @@ def test_a_job_takes_the_backup() -> None:
     ("changes", "message"),
     [
         ({"cluster": None, "backup": USER_CREATED}, "there is no EtcdCluster orders in this namespace"),
-        ({"cluster": STABLE.cluster}, "EtcdCluster orders has no spec.backup: set"),
-        ({"store": None}, "there is no EtcdBackupStore prod in this namespace: create it, or correct"),
+        ({"cluster": STABLE.cluster}, "EtcdCluster orders has no spec.backup. Set"),
+        ({"store": None}, "there is no EtcdBackupStore prod in this namespace. Create the store, or correct"),
         ({"cluster": cluster(paused=True)}, "is paused"),
         ({"cluster": cluster(replicas=0)}, "is hibernated"),
         ({"cluster": with_record(replace(STABLE, cluster=cluster()), cluster_id=None).cluster}, "has not started yet"),
@@ -190,7 +190,7 @@ def test_a_job_whose_pod_is_on_a_lost_node_is_replaced() -> None:
 
 def test_the_message_of_a_timeout_includes_the_previous_message() -> None:
     late = replace(JOB, ended=True, timed_out=True, error="too long")
-    assert decide(job=late, status={"message": "no such secret"}).message == "too long; before: no such secret"
+    assert decide(job=late, status={"message": "no such secret"}).message == "too long. Previous error: no such secret"
     assert decide(job=late).message == "too long"
 
 

@@ -48,14 +48,14 @@ def test_earlier_clusters_get_their_paths():
 
 
 def test_a_backup_is_lost_unless_the_retention_has_deleted_it():
-    assert status(kept=compact(()))["storeCheck"]["lost"] == ["tested: it was deleted, but not by the retention"]
+    assert status(kept=compact(()))["storeCheck"]["lost"] == ["tested: it was deleted, but not by the retention policy"]
     assert status(kept=compact(()), audit=replace(INTACT, unneeded=compact(["tested"])))["storeCheck"] == {}
 
 
 @pytest.mark.parametrize("verified_at", ["", "2026-11-22T10:00:00Z"])
 def test_a_test_counts_only_while_the_store_has_its_backup(verified_at):
     audit = replace(INTACT, verified_at=verified_at)
-    assert status(audit=audit)["storeCheck"]["outdatedTest"].startswith("tested has passed its test, but")
+    assert status(audit=audit)["storeCheck"]["outdatedTest"].startswith("tested passed its restore test, but")
     assert status(audit=audit, test=RestoreTest(passed=True))["storeCheck"] == {}
 
 
