@@ -22,8 +22,8 @@ META = struct.Struct("<IIIIQ")  # magic, version, page size, flags, root page of
 _PAGES = struct.Struct("<56xQ")  # of a meta page: number of pages
 _COMMIT = struct.Struct("<64xQQ")  # of a meta page: transaction, checksum of all after the header
 
-_MAGIC = 0xED0CDAED
-_VERSION = 2
+MAGIC = 0xED0CDAED
+VERSION = 2
 IS_BRANCH = 1
 IS_LEAF = 2
 _PAGE_SIZES = tuple(1024 << shift for shift in range(15))
@@ -99,9 +99,13 @@ class Database:
         top = self._top(bucket)
         return iter(()) if top is None else self._below(top)
 
-    def rows(self) -> Iterator[tuple[bytes, bytes]]:
-        """The revisions of all keys, oldest first. Unlike `items`, it reads a bucket of any size."""
-        top = self._top(b"key")
+    def buckets(self) -> list[bytes]:
+        """The names of all buckets."""
+        return [name for name, _ in self._below(self._page(self._root))]
+
+    def rows(self, bucket: bytes = b"key") -> Iterator[tuple[bytes, bytes]]:
+        """As `items`, for a bucket of any size: by default the revisions of all keys, oldest first."""
+        top = self._top(bucket)
         return iter(()) if top is None else self._below(top, largest=self._size)
 
     def last_key(self, bucket: bytes) -> bytes:
@@ -194,7 +198,7 @@ def read_meta(start: bytes) -> tuple[int, int]:
     if len(start) < HEADER.size + META.size:
         raise PagesError("the snapshot is empty or ends within its first page")
     magic, version, page_size, _, root = META.unpack_from(start, HEADER.size)
-    if (magic, version) != (_MAGIC, _VERSION) or page_size not in _PAGE_SIZES:
+    if (magic, version) != (MAGIC, VERSION) or page_size not in _PAGE_SIZES:
         raise PagesError("the snapshot does not begin like an etcd database")
     return page_size, root
 
@@ -206,14 +210,20 @@ def newest_meta(file: BinaryIO) -> int:
         file.seek(offset)
         page = file.read(_COMMIT.size).ljust(_COMMIT.size, b"\0")
         transaction, checksum = _COMMIT.unpack(page)
-        expected = _FNV_BASIS
-        for byte in page[HEADER.size : -8]:
-            expected = (expected ^ byte) * _FNV_PRIME % 2**64
+        expected = checksum_of(page[HEADER.size : -8])
         if checksum == expected and offset in (0, META.unpack_from(page, HEADER.size)[2]):
             valid[transaction] = offset
     if not valid:
         raise PagesError("it does not begin like an etcd database")
     return valid[max(valid)]
+
+
+def checksum_of(meta: bytes) -> int:
+    """The checksum with which a meta page ends."""
+    found = _FNV_BASIS
+    for byte in meta:
+        found = (found ^ byte) * _FNV_PRIME % 2**64
+    return found
 
 
 def element_at(page: int, index: int, kind: struct.Struct) -> int:

@@ -7,13 +7,16 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from itertools import pairwise
+from itertools import chain, pairwise
 from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.listing import State
 from etcd_backup.errors import RejectedError
 from etcd_backup.formats.segment import SECOND, Name, nanoseconds, parse_name, time_text
-from etcd_backup.formats.timeline import TIMELINES, StreamPath, Timeline, described_id, read_timeline
+from etcd_backup.formats.timeline import TEST_RESULT, TIMELINES, StreamPath, Timeline, described_id, read_timeline
+from etcd_operator.agent_api import reports
+from etcd_operator.agent_api.stream import StreamTest
+from etcd_operator.agent_api.untrusted import json_object
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -150,18 +153,20 @@ def is_arriving(last: Segment | None, now: datetime) -> bool:
     return last is not None and not last.name.final and now - last.modified < _SILENCE
 
 
+def read_test_result(store: Store, path: StreamPath) -> StreamTest | None:
+    """Return the last test of a stream; one that can't be parsed proves nothing."""
+    content = store.get(path.key(TEST_RESULT)) or b""
+    return reports.read(StreamTest.parse, json_object(content.decode(errors="replace")))
+
+
 def runs_of(names: Iterable[Name], known: Iterable[Run] = ()) -> list[Run]:
     """Return the runs that segments form with those `known`, oldest first, without keeping the names in memory."""
-    runs = list(known)
-    for name in names:
-        new, apart = Run(name.first - 1, name.last, name.opened, name.protected), []
-        for run in runs:
-            if run.start <= new.last and new.start <= run.last:
-                earliest = min(run.start, new.start), min(run.opened, new.opened)
-                new = Run(earliest[0], max(run.last, new.last), earliest[1], max(run.protected, new.protected))
-            else:
-                apart.append(run)
-        runs = [*apart, new]
+    runs: list[Run] = []
+    for each in chain(known, (Run(name.first - 1, name.last, name.opened, name.protected) for name in names)):
+        joined = [each, *(run for run in runs if run.start <= each.last and each.start <= run.last)]
+        start, opened = min(run.start for run in joined), min(run.opened for run in joined)
+        last, protected = max(run.last for run in joined), max(run.protected for run in joined)
+        runs = [*(run for run in runs if not start <= run.start <= last), Run(start, last, opened, protected)]
     return sorted(runs, key=lambda run: run.start)
 
 

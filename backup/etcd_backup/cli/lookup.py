@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from etcd_backup.catalog.listing import Backup, find, not_replaced
+from etcd_backup.catalog.listing import Backup, State, find, not_replaced
+from etcd_backup.catalog.targets import LATEST, resolve
 from etcd_backup.errors import (
     DamagedError,
     NotFoundError,
     RefusedError,
+    UnreachableError,
 )
 from etcd_backup.formats.layout import checked_key, checked_path
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_backup.catalog.targets import Resolved, Wanted
     from etcd_backup.cli.console import Console
     from etcd_backup.commands.snapshot_file import SnapshotFile
     from etcd_backup.formats.manifest import Manifest
@@ -32,26 +37,54 @@ def _key(path: str) -> str:
 
 def chosen_backup(console: Console, store: Store, path: str) -> Backup:
     """The backup that a path means; a newer one that can't be restored is not skipped silently."""
+    return _chosen_of_all(console, store, path)[0]
+
+
+def _chosen_of_all(console: Console, store: Store, path: str) -> tuple[Backup, tuple[Backup, ...]]:
     chosen, backups = find(store, _key(path))
     for other in not_replaced(backups):
         if other.manifest is None and other is not chosen:
             console.note(f"Warning: {other.problem}")
         elif other.manifest and chosen.manifest and other.manifest.created > chosen.manifest.created:
             console.note(f"Warning: {other.path} is newer, but {other.problem or 'its restore test failed'}")
-    return chosen
+    return chosen, backups
 
 
-def backup_or_file(console: Console, store: Store, path: str) -> Backup | SnapshotFile:
-    """The backup that a path means, or the snapshot file there; raises NotFoundError if there is neither."""
+def resolved(
+    console: Console, store: Store, path: str, wanted: Wanted | None, identities: Sequence[Any]
+) -> tuple[Backup | SnapshotFile, Resolved | None]:
+    """The backup or the snapshot file that a path means; raises NotFoundError if there is neither.
+
+    With it comes the way from that backup to the target, or None if no change stream is applied.
+    """
+    found, backups = _backup_or_file(console, store, path)
+    if not isinstance(found, Backup):
+        if wanted is not None:
+            raise UnreachableError(f"{wanted} can't be restored: {path} is a snapshot file, which has no change stream")
+        return found, None
+    exact = str(found.path) == _key(path)
+    if exact and wanted is None:
+        return found, None
+    if exact and found.state is State.FAILED:
+        raise DamagedError(f"{found.path} can't be a base, because its restore test has failed")
+    target = resolve(store, backups, readable(found), wanted, identities, exact=exact)
+    if target is not None and target.arriving and wanted in (None, LATEST):
+        console.note("Warning: the source still uploads changes. Its later writes won't be restored")
+    if target is None or target.base.path == found.path:
+        return found, target
+    return next(each for each in backups if each.path == target.base.path), target
+
+
+def _backup_or_file(console: Console, store: Store, path: str) -> tuple[Backup | SnapshotFile, tuple[Backup, ...]]:
     try:
-        return chosen_backup(console, store, path)
+        return _chosen_of_all(console, store, path)
     except (NotFoundError, RefusedError) as error:  # a file may lie next to the backups of a cluster
         from etcd_backup.commands.snapshot_file import SnapshotFile
 
         stored = store.stat(_key(path)) if _key(path) else None
         if stored is None or (isinstance(error, RefusedError) and not stored.size):  # some stores show folders
             raise
-        return SnapshotFile(store, stored)
+        return SnapshotFile(store, stored), ()
 
 
 def readable(backup: Backup) -> Manifest:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from datetime import timedelta
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
@@ -12,7 +12,8 @@ from urllib.parse import urlsplit
 from etcd_backup.cli.pem import read_pem, store_ca
 from etcd_backup.errors import InputError
 from etcd_backup.formats.layout import checked_path
-from etcd_backup.formats.manifest import LIMITS
+from etcd_backup.formats.manifest import LIMITS, YEARS
+from etcd_backup.formats.segment import nanoseconds
 from etcd_backup.store.location import Location
 from etcd_backup.text_file import read_lines, read_text
 from etcd_operator.agent_api.untrusted import Limits, load_json
@@ -42,6 +43,20 @@ def duration(text: str) -> timedelta:
     if seconds > _LONGEST_DURATION:
         raise InputError(f"{text!r} is too long: use a value such as 90s, 1h30m or 4w, or --keep forever")
     return timedelta(seconds=seconds)
+
+
+def moment(text: str, *, option: str = "--to-time") -> int:
+    """A time in RFC 3339, in nanoseconds since 1970. It needs its zone: this machine's may not be the user's."""
+    example = "use a value such as 2026-12-17T14:02:00Z or 2026-12-17T15:02:00+01:00"
+    try:
+        found = datetime.fromisoformat(text)
+    except ValueError:
+        raise InputError(f"{option} {text!r} is not a time: {example}") from None
+    if found.tzinfo is None:
+        raise InputError(f"{option} {text!r} has no time zone: {example}")
+    if found.year not in YEARS:
+        raise InputError(f"{option} {text!r} is out of range: {example}")
+    return nanoseconds(found)
 
 
 def cluster_id(text: str, *, option: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -9,9 +10,9 @@ import click
 from etcd_backup.catalog.listing import Backup, read_catalog, require_any_manifest
 from etcd_backup.cli import options
 from etcd_backup.cli.command import combined, command, timeout_option
-from etcd_backup.cli.common_options import IDENTITY_OPTION, identities_in, with_store
+from etcd_backup.cli.common_options import IDENTITY_OPTION, TARGET_OPTIONS, identities_in, wanted_in, with_store
 from etcd_backup.cli.console import Console, size, table
-from etcd_backup.cli.lookup import backup_or_file, folder_of, readable
+from etcd_backup.cli.lookup import folder_of, readable, resolved
 from etcd_backup.cli.results import document_of
 from etcd_backup.commands.target import STANDARD_OUTPUT, written
 from etcd_backup.errors import (
@@ -41,13 +42,14 @@ def list_(console: Console, store: Store, path: str) -> None:
 @command
 @with_store
 @click.argument("path")
-@timeout_option("1h")
-def describe(console: Console, store: Store, path: str, **_: Any) -> None:
-    """Show all that is known about one backup."""
-    found = backup_or_file(console, store, path)
+@combined(TARGET_OPTIONS, IDENTITY_OPTION, timeout_option("1h"))
+def describe(console: Console, store: Store, path: str, **values: Any) -> None:
+    """Show all that is known about one backup, or about the base and the revision of a target."""
+    found, target = resolved(console, store, path, wanted_in(values), identities_in(values["identity"]))
     if isinstance(found, Backup) and found.unreadable is not None:  # its restore test may have failed
         raise found.unreadable
     document = {**document_of(found), "skipped": found.skipped} if isinstance(found, Backup) else found.to_json()
+    document |= target.to_json() if target else {}
     console.result(document, "\n".join(_lines(document)))
 
 
@@ -56,6 +58,7 @@ def describe(console: Console, store: Store, path: str, **_: Any) -> None:
 @click.argument("path")
 @click.argument("file", type=click.Path(allow_dash=True, readable=False))
 @combined(
+    TARGET_OPTIONS,
     IDENTITY_OPTION,
     click.option("--force", is_flag=True, help="Replace FILE if it exists."),
     click.option("--skip-hash-check", is_flag=True, help="Accept a file without etcd's hash, such as member/snap/db."),
@@ -63,26 +66,38 @@ def describe(console: Console, store: Store, path: str, **_: Any) -> None:
     timeout_option("1h"),
 )
 def fetch(console: Console, store: Store, path: str, file: str, **values: Any) -> None:
-    """Write a backup's snapshot to FILE, checked, for `etcdutl snapshot restore`. With -, to standard output."""
+    """Write a backup's snapshot to FILE, checked, for `etcdutl snapshot restore`. With -, to standard output.
+
+    If the cluster has a change stream, the snapshot has the data at the target.
+    """
     from etcd_backup.commands import fetch as fetching
+    from etcd_backup.commands.fold import fetch_target
     from etcd_backup.commands.progress import reported_on
 
     if file == STANDARD_OUTPUT and console.is_json:
         raise InputError("the snapshot and JSON can't both go to standard output: use --result-file instead of -o json")
     timeout = options.duration(values["timeout"]).total_seconds()
     with written(file, force=values["force"]) as target:
-        found = backup_or_file(console, store, path)
+        identities = identities_in(values["identity"])
+        found, goal = resolved(console, store, path, wanted_in(values), identities)
         with console.progress("Fetching") as show, reported_on(values["progress_port"], show) as progress:
             if isinstance(found, Backup):
-                manifest, identities = readable(found), identities_in(values["identity"])
-                contents = fetching.fetch(store, manifest, target, identities, timeout=timeout, progress=progress)
+                manifest = readable(found)
+                download = partial(fetch_target, store, goal) if goal else partial(fetching.fetch, store, manifest)
+                contents = download(target, identities, timeout=timeout, progress=progress)
                 name, version = str(manifest.path), manifest.source.version
             else:
                 skip = values["skip_hash_check"]
                 contents = found.fetch(target, skip_hash_check=skip, timeout=timeout, progress=progress)
                 name, version = found.stored.key, contents.storage_version
         summary = f"{name}: revision {contents.revision}, {size(target.stat().st_size)}"
-    document = {"path": name, "file": file, "etcdVersion": version, **contents.to_json()}
+    document = {
+        "path": name,
+        "file": file,
+        "etcdVersion": version,
+        **contents.to_json(),
+        **(goal.to_json() if goal else {}),
+    }
     if file == STANDARD_OUTPUT:
         console.report(document, f"Fetched {summary}")
     else:

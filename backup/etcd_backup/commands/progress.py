@@ -1,4 +1,4 @@
-"""Reports the progress of a transfer over HTTP, for the operator, which shows it in the status of a cluster."""
+"""Reports the progress of a transfer or a stream over HTTP, for the status of a cluster."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import json
 import threading
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -20,14 +20,28 @@ def reported_on(port: int | None, show: Progress) -> Iterator[Progress]:
 
     On `port`, every request is answered with both as JSON. Without a port, nothing listens.
     """
-    if port is None:
-        yield show
-        return
     latest = {"done": 0, "total": 0}
 
+    def progress(done: int, total: int) -> None:
+        latest.update(done=done, total=total)
+        show(done, total)
+
+    with serving(port, lambda: latest):
+        yield progress
+
+
+@contextmanager
+def serving(port: int | None, document: Callable[[], dict[str, Any]]) -> Iterator[None]:
+    """Answer every GET on `port` with a JSON document. Without a port, nothing listens."""
+    if port is None:
+        yield
+        return
+
     class Answer(BaseHTTPRequestHandler):
+        timeout = 10
+
         def do_GET(self) -> None:
-            body = json.dumps(latest).encode()
+            body = json.dumps(document()).encode()
             self.send_response(200)
             self.send_header("Content-Type", "application/json")
             self.send_header("Content-Length", str(len(body)))
@@ -37,13 +51,9 @@ def reported_on(port: int | None, show: Progress) -> Iterator[Progress]:
         def log_message(self, *_: object) -> None:
             """Write nothing: standard error is for people."""
 
-    def progress(done: int, total: int) -> None:
-        latest.update(done=done, total=total)
-        show(done, total)
-
     with ThreadingHTTPServer(("", port), Answer) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
-            yield progress
+            yield
         finally:
             server.shutdown()

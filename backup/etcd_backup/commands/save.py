@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_backup import codecs
 from etcd_backup.catalog.predecessors import require_unused_name, with_inherited_lineage
+from etcd_backup.commands.link import link_of
 from etcd_backup.errors import DamagedError, EtcdError, NameTakenError, StoreError
 from etcd_backup.etcd.compare import sources
 from etcd_backup.etcd.members import find_members, read_snapshot
@@ -17,6 +18,7 @@ from etcd_backup.formats.bbolt import RevisionScan
 from etcd_backup.formats.layout import MANIFEST, BackupPath, snapshot_file
 from etcd_backup.formats.manifest import DataObject, Manifest, Snapshot, Source, encode, read_manifest, write_time
 from etcd_backup.formats.snapshot import HashCheck
+from etcd_backup.formats.timeline import StreamPath
 from etcd_backup.pipeline import Pipeline, StalledError
 from etcd_backup.store.transfer import Upload
 from etcd_operator.agent_api.errors import ErrorCode
@@ -153,6 +155,7 @@ class _Attempt:
         return self._publish(manifest)
 
     def _upload(self, upload: Upload, file: str, progress: Callable[[int, int], None]) -> Manifest:
+        link = link_of(self.store, StreamPath(self.path.cluster, self.path.uid), self.access, self.member)
         started = time.monotonic()
         upload.begin()
         snapshot = self._transfer(upload, progress)
@@ -178,6 +181,7 @@ class _Attempt:
             request_id=self.request.request_id,
             context=self.request.context,
             comparison=self.comparison,
+            link=link,
         )
 
     def _publish(self, manifest: Manifest) -> Saved:

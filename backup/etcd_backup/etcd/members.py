@@ -118,7 +118,7 @@ def snapshot_at(access: Access, endpoint: str, pipeline: Pipeline) -> Iterator[t
         pipeline.on_stop(call.cancel)
         pieces: list[bytes] = []
         size = remaining = 0
-        with _explained(connection, "Snapshot"):
+        with explained(connection, "Snapshot"):
             for message in call:
                 # A member that can't read its own database sends empty messages without end.
                 if not (piece := message.blob):
@@ -136,15 +136,15 @@ def snapshot_at(access: Access, endpoint: str, pipeline: Pipeline) -> Iterator[t
 def count_keys(access: Access, endpoint: str, *, within: float) -> int:
     """Let a member read its whole database, and return how many keys it serves; raises EtcdError if it can't."""
     with connected(access, endpoint) as connection:
-        _ask(connection, "Maintenance/HashKV", rpc_pb2.HashKVRequest(), rpc_pb2.HashKVResponse, within=within)
-        keys: int = _ask(connection, "KV/Range", _COUNT_ALL, rpc_pb2.RangeResponse, within=within).count
+        ask(connection, "Maintenance/HashKV", rpc_pb2.HashKVRequest(), rpc_pb2.HashKVResponse, within=within)
+        keys: int = ask(connection, "KV/Range", _COUNT_ALL, rpc_pb2.RangeResponse, within=within).count
     return keys
 
 
 def current_revision(access: Access, member: Member) -> int:
     """Return the revision of a linearizable read through a member; raises EtcdError."""
     with connected(access, member.endpoint) as connection:
-        newest = _ask(connection, "KV/Range", rpc_pb2.RangeRequest(key=_HEALTH_KEY), rpc_pb2.RangeResponse)
+        newest = ask(connection, "KV/Range", rpc_pb2.RangeRequest(key=_HEALTH_KEY), rpc_pb2.RangeResponse)
     return int(newest.header.revision)
 
 
@@ -155,7 +155,7 @@ def hash_of(access: Access, member: Member, revision: int, *, within: float) -> 
     """
     with connected(access, member.endpoint) as connection:
         request = rpc_pb2.HashKVRequest(revision=revision)
-        answer = _ask(connection, "Maintenance/HashKV", request, rpc_pb2.HashKVResponse, within=within)
+        answer = ask(connection, "Maintenance/HashKV", request, rpc_pb2.HashKVResponse, within=within)
     return KeyHash(answer.hash, revision or answer.header.revision, answer.compact_revision)
 
 
@@ -172,7 +172,7 @@ def _examine(access: Access, endpoint: str) -> Member | str:
     """The member at `endpoint`, or why it can't give a snapshot."""
     try:
         with connected(access, endpoint) as connection:
-            status = _ask(connection, "Maintenance/Status", rpc_pb2.StatusRequest(), rpc_pb2.StatusResponse)
+            status = ask(connection, "Maintenance/Status", rpc_pb2.StatusRequest(), rpc_pb2.StatusResponse)
             if any("CORRUPT" in error for error in status.errors):
                 raise RefusedError(
                     f"etcd has raised the alarm CORRUPT ({endpoint}), so a new backup could hold damaged data: repair "
@@ -182,7 +182,7 @@ def _examine(access: Access, endpoint: str) -> Member | str:
                 return f"{endpoint} is a learner: name a voter"
             if not status.leader:
                 return f"{endpoint} has no leader, so the cluster has lost its quorum or is starting"
-            newest = _ask(connection, "KV/Range", rpc_pb2.RangeRequest(key=_HEALTH_KEY), rpc_pb2.RangeResponse)
+            newest = ask(connection, "KV/Range", rpc_pb2.RangeRequest(key=_HEALTH_KEY), rpc_pb2.RangeResponse)
     except EtcdError as error:
         return str(error)
     return Member(
@@ -214,22 +214,23 @@ def connected(access: Access, endpoint: str, *, largest_message: int = _LARGEST_
 
 def _signed_in(connection: Connection, user: str, password: str) -> Connection:
     request = rpc_pb2.AuthenticateRequest(name=user, password=password)
-    token = _ask(connection, "Auth/Authenticate", request, rpc_pb2.AuthenticateResponse).token
+    token = ask(connection, "Auth/Authenticate", request, rpc_pb2.AuthenticateResponse).token
     return Connection(connection.endpoint, connection.channel, (("token", token),))
 
 
-def _ask(connection: Connection, call: str, request: Any, reply: Any, *, within: float = _CALL_TIMEOUT) -> Any:
-    ask = connection.channel.unary_unary(
+def ask(connection: Connection, call: str, request: Any, reply: Any, *, within: float = _CALL_TIMEOUT) -> Any:
+    """Send one request, such as "KV/Range", and return the reply; raises EtcdError."""
+    send = connection.channel.unary_unary(
         f"/etcdserverpb.{call}",
         request_serializer=type(request).SerializeToString,
         response_deserializer=reply.FromString,
     )
-    with _explained(connection, call):
-        return ask(request, timeout=within, metadata=connection.metadata)
+    with explained(connection, call):
+        return send(request, timeout=within, metadata=connection.metadata)
 
 
 @contextmanager
-def _explained(connection: Connection, call: str) -> Iterator[None]:
+def explained(connection: Connection, call: str) -> Iterator[None]:
     """Turn gRPC's errors into EtcdError, with the remedy where there is one."""
     try:
         yield

@@ -52,7 +52,7 @@ _NAME = re.compile(
 class Name:
     """What a segment's name says. It has the revisions from `first` to `last`; none if `first` is `last` + 1.
 
-    `opened` is the time of its first frame. `protected` is that of the newest mark so far, or 0. Both are whole
+    `opened` is when it got its first frame. `protected` is that of the newest mark so far, or 0. Both are whole
     milliseconds. `size` is the bytes of its frames, and `digest` is that of the revision `last`. `final` is whether
     the streamer has stopped after it.
     """

@@ -119,10 +119,10 @@ class Store:
         """All objects below `path`, except change streams. Raises StoreError if the listing may be incomplete."""
         return self._list(f"{path}/" if path else "")
 
-    def scan(self, path: str, *, after: str = "") -> Iterator[StoredObject]:
-        """Yield the objects below `path` whose key comes after `after`, in order, a page at a time."""
-        for page in self._pages(f"{path}/", after):
-            yield from page.objects
+    def scan(self, path: str, *, after: str = "", page: int | None = None) -> Iterator[StoredObject]:
+        """Yield the objects below `path` whose key comes after `after`, in order. It asks for `page` at a time."""
+        for each in self._pages(f"{path}/", after, **({"MaxKeys": page} if page else {})):
+            yield from each.objects
 
     def _list(self, start: str) -> Listing:
         """All objects whose key begins with `start`. Of a folder of change streams, at most one page is read."""
@@ -144,11 +144,11 @@ class Store:
                 pages = self._pages(start, f"{folder}/~")  # no name of a cluster begins with a later character
         raise self._too_many()
 
-    def _pages(self, start: str, after: str) -> Iterator[_Page]:
+    def _pages(self, start: str, after: str, **size: int) -> Iterator[_Page]:
         prefix = self._key(start)
         token: dict[str, str] = {"StartAfter": self._key(after)} if after else {}
         for _ in range(_MOST_PAGES):
-            page = self._ask("list_objects_v2", Prefix=prefix, **token)
+            page = self._ask("list_objects_v2", Prefix=prefix, **token, **size)
             if "Name" not in page:  # another kind of answer, which botocore reads as an empty listing
                 raise StoreError(
                     f"{self.location} answered with something else than a listing of the bucket",

@@ -37,7 +37,7 @@ class MemoryStore:
         found = (self.stat(key) for key in sorted(self.objects) if key.startswith(f"{path}/" if path else ""))
         return Listing(tuple(each for each in found if "_streams/" not in each.key), format_datetime(self.now))
 
-    def scan(self, path, *, after=""):
+    def scan(self, path, *, after="", **_):
         """See `Store`."""
         return [self.stat(key) for key in sorted(self.objects) if key.startswith(f"{path}/") and key > after]
 

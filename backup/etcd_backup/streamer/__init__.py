@@ -1,0 +1,1 @@
+"""The process that watches etcd and uploads the change stream."""

@@ -1,0 +1,223 @@
+"""Runs the streamer's threads: one follows etcd, one uploads, and one reads the store. It reports on all of them."""
+
+from __future__ import annotations
+
+import threading
+import time
+from typing import TYPE_CHECKING, Any
+
+from etcd_backup.catalog.listing import read_catalog
+from etcd_backup.catalog.streams import gaps_of, newest_segment, read_timelines, windows_of
+from etcd_backup.errors import BackupError, EtcdError, StoreError
+from etcd_backup.formats.segment import SECOND, parse_name, time_text
+from etcd_backup.formats.timeline import TEST_REQUEST
+from etcd_backup.streamer.follower import Follower
+from etcd_backup.streamer.inventory import Inventory
+from etcd_backup.streamer.recorder import Position
+from etcd_backup.streamer.session import Shared
+from etcd_backup.streamer.spool import Spool
+from etcd_operator.agent_api.errors import ErrorCode
+from etcd_operator.agent_api.fields import LONGEST_LIST
+from etcd_operator.agent_api.stream import FLUSH_SECONDS
+from etcd_operator.agent_api.untrusted import printable
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from etcd_backup.formats.timeline import Timeline
+    from etcd_backup.store.s3 import Store
+    from etcd_backup.streamer.settings import Settings
+
+_RETRY = 1.0
+_LONGEST_POLL = 5.0
+_POLLS_PER_REFRESH = 12
+_CONNECTING, _RECORDING, _EXITING = 2.0, 11.0, 3.0
+"""Seconds after the stop: to reach etcd, to get its last writes, and at the end, for the process to exit."""
+
+_REFUSED = 60.0
+"""Seconds after which refused credentials end the process. Only a new one gets others from its environment."""
+
+_CREDENTIALS = (ErrorCode.WRONG_ACCESS_KEY, ErrorCode.WRONG_SECRET_KEY, ErrorCode.WRONG_SESSION_TOKEN)
+_LONGEST_TEXT = 1000
+
+
+class Streamer:
+    """A running stream. It outlasts failures of etcd and the store, except for refused credentials."""
+
+    def __init__(self, store: Store, settings: Settings, spool: Path) -> None:
+        self._store, self._settings, self._shared = store, settings, Shared()
+        self._spool = Spool(spool, f"{store.location.endpoint_url} {store.location} {settings.path}")
+        self._follower = Follower(settings, self._shared, self._spool)
+        self._inventory = Inventory(store, settings)
+        self._store_errors: dict[str, BackupError] = {}
+        self._uploaded_bytes = self._uploaded_segments = 0
+        self._started = time.time_ns()
+        self._answered = time.monotonic()
+        self._bug: BaseException | None = None
+
+    def stop(self) -> None:
+        """Make `run` flush and return."""
+        self._shared.stop.set()
+
+    def run(self) -> None:
+        """Stream until `stop`. Raises StoreError or EtcdError if the store may then lack acknowledged writes."""
+        following = self._start(self._follow)
+        self._start(self._upload)
+        self._start(self._survey)
+        while not self._shared.stop.is_set():
+            time.sleep(0.1)  # a signal's handler can't set an event for which its own thread holds the lock
+        stopped = time.monotonic()
+        while following.is_alive():
+            if time.monotonic() - stopped > (_RECORDING if self._follower.is_connected else _CONNECTING):
+                break
+            following.join(0.05)
+        self._follower.finish()
+        is_uploaded = self._spool.await_empty(stopped + FLUSH_SECONDS - _EXITING - time.monotonic())
+        if self._bug is not None:
+            raise self._bug
+        failure = next(iter(self._store_errors.values()), None)
+        if failure and failure.code in _CREDENTIALS:
+            raise failure
+        if not is_uploaded or (failure and self._follower.recorder is None):
+            raise StoreError(f"the last writes are not in the store: {failure or 'it is too slow'}")
+        if not self._follower.is_flushed:
+            raise EtcdError(f"the stream may lack the last writes: {self._follower.error or 'etcd gave no answer'}")
+
+    def report(self) -> dict[str, Any]:
+        """Return the document of `StreamReport`."""
+        found = {
+            "timeline": "",
+            "windows": [],
+            "behindSeconds": _age(self._started),
+            "storeError": _error(next(iter(self._store_errors.values()), None)),
+            "etcdError": _error(self._follower.error),
+            "spooledBytes": self._spool.size,
+            "uploadedBytes": self._uploaded_bytes,
+            "uploadedSegments": self._uploaded_segments,
+        }
+        timeline = self._timeline()
+        return found if timeline is None or not self._inventory.is_read else found | self._about(timeline)
+
+    def _about(self, timeline: Timeline) -> dict[str, Any]:
+        inventory, recorder = self._inventory, self._follower.recorder
+        runs = inventory.runs.get(timeline.id, [])
+        ids = (*(each.id for each in inventory.timelines if each.id != timeline.id), timeline.id)
+        windows = [it for each in ids for it in windows_of(each, inventory.runs.get(each, ()), inventory.backups)]
+        protected = runs[-1].protected if runs else 0
+        # The marks of an idle cluster wait for a minute, but the store has all writes.
+        if (
+            runs
+            and recorder
+            and recorder.position.timeline.id == timeline.id
+            and runs[-1].has(recorder.proven.revision)
+        ):
+            protected = max(protected, recorder.proven.time)
+        need = inventory.need(timeline, self._shared.users)
+        return {
+            "timeline": timeline.id,
+            "epoch": timeline.epoch,
+            "windows": [
+                each.to_json(is_open=each.timeline == timeline.id and [each.run] == runs[-1:])
+                for each in windows[-LONGEST_LIST:]
+            ],
+            "lastGap": next(reversed(gaps_of(runs)), None),
+            "protectedTime": time_text(protected) if protected else "",
+            "protectedRevision": runs[-1].last if runs else 0,
+            "behindSeconds": _age(protected or self._started),
+            "need": need and {"reason": need.reason, "token": need.token},
+            "streamTest": inventory.test and inventory.test.to_json(),
+        }
+
+    def _timeline(self) -> Timeline | None:
+        recorder = self._follower.recorder
+        return recorder.position.timeline if recorder else next(reversed(self._inventory.timelines), None)
+
+    def _start(self, work: Callable[[], None]) -> threading.Thread:
+        def run() -> None:
+            try:
+                work()
+            except Exception as error:  # noqa: BLE001 - raised again by `run`
+                self._bug = error
+                self.stop()
+
+        thread = threading.Thread(target=run, daemon=True)
+        thread.start()
+        return thread
+
+    def _succeeds(self, what: str, call: Callable[[], None]) -> bool:
+        """Use the store, and remember whether that has failed."""
+        try:
+            call()
+        except BackupError as error:
+            if what not in self._store_errors:
+                self._settings.note(f"Warning: {error}")
+            self._store_errors = {**self._store_errors, what: error}
+            if error.code in _CREDENTIALS and time.monotonic() - self._answered > _REFUSED:
+                self.stop()
+            return False
+        self._answered = time.monotonic()
+        self._store_errors = {each: error for each, error in self._store_errors.items() if each != what}
+        return True
+
+    def _follow(self) -> None:
+        self._spool.await_empty()  # what an earlier process has left is the end of the timeline
+        while not self._succeeds("position", self._continue):
+            time.sleep(_RETRY)
+        self._follower.run()
+
+    def _continue(self) -> None:
+        store, path = self._store, self._settings.path
+        for timeline in read_timelines(store, path)[-1:]:
+            last = newest_segment(store, path, timeline.id, read_catalog(store, str(path))[0])
+            position = Position(timeline, last.name.last, last.name.digest) if last else Position(timeline)
+            self._follower.continue_from(position)
+
+    def _upload(self) -> None:
+        while True:
+            if not self._succeeds("upload", self._upload_first):
+                time.sleep(_RETRY)
+
+    def _upload_first(self) -> None:
+        key, content = self._spool.first()
+        self._store.put(self._settings.path.key(key), content)
+        timeline, _, file = key.partition("/")
+        if name := parse_name(file):
+            self._inventory.add(timeline, name)
+            self._uploaded_segments += 1
+        self._uploaded_bytes += len(content)
+        self._spool.remove_first()
+
+    def _survey(self) -> None:
+        polls = 0
+        while True:
+            timeline = self._timeline()
+            is_awaited = timeline is None or self._inventory.need(timeline, self._shared.users) is not None
+            if is_awaited or polls % _POLLS_PER_REFRESH == 0 or "refresh" in self._store_errors:
+                self._succeeds("refresh", self._refresh)
+            self._succeeds("test", self._read_test_request)
+            polls += 1
+            time.sleep(min(self._settings.interval, _LONGEST_POLL))
+
+    def _refresh(self) -> None:
+        recorder = self._follower.recorder
+        self._inventory.refresh()
+        if recorder is None or self._spool.size:
+            return
+        own, timelines = recorder.position.timeline, self._inventory.timelines
+        if all(each.id != own.id for each in timelines):  # the stream was deleted
+            self._store.put(self._settings.path.key(own.file), own.encode())
+        elif timelines[-1].id != own.id and (timelines[-1].number, timelines[-1].epoch) == (own.number, own.epoch):
+            self._continue()  # two streamers have each begun a timeline, and backups are linked to the other one
+
+    def _read_test_request(self) -> None:
+        content = self._store.get(self._settings.path.key(TEST_REQUEST)) or b""
+        self._shared.test_key = content[:_LONGEST_TEXT].decode(errors="replace").strip()
+
+
+def _age(since: int) -> float:
+    return round(max(0, time.time_ns() - since) / SECOND, 3)
+
+
+def _error(error: BackupError | None) -> dict[str, str] | None:
+    return {name: printable(text, _LONGEST_TEXT) for name, text in error.to_json().items()} if error else None
