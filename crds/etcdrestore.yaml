@@ -82,8 +82,59 @@ spec:
                   description: |-
                     Restores from a backup. The cluster keeps serving while the backup is downloaded and verified.
                   type: object
-                  required: [storeName, path]
+                  x-kubernetes-validations:
+                    - rule: has(self.target) || has(self.storeName)
+                      message: "storeName: Required value"
+                    - rule: has(self.target) || has(self.path)
+                      message: "path: Required value"
+                    - rule: '!has(self.target) || !has(self.storeName) && !has(self.path)'
+                      message: with a target, move storeName and path into the target
                   properties:
+                    target:
+                      description: |-
+                        Restores a moment of the change stream (spec.backup.continuous) instead of a single backup. It has
+                        its own storeName and path, so that an outdated CRD rejects the manifest instead of dropping the
+                        target and restoring another moment.
+                      type: object
+                      required: [storeName, path]
+                      x-kubernetes-validations:
+                        - rule: '[has(self.time), has(self.revision), has(self.latest)].filter(x, x).size() == 1'
+                          message: "set exactly one of time, revision and latest: true"
+                      properties:
+                        storeName:
+                          description: The name of an EtcdBackupStore in the same namespace.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                        path:
+                          description: |-
+                            The cluster's folder in the store, NAMESPACE/NAME/UID. That is the status.path of an EtcdBackup
+                            without its last part.
+                          type: string
+                          maxLength: 1024
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*){1,2}$')
+                              message: use NAMESPACE/NAME or NAMESPACE/NAME/UID, without the name of a backup
+                        time:
+                          description: |-
+                            Restores all writes that the stream had received by this time, and no later ones. The time
+                            needs a zone, such as 2026-12-17T14:02:00+01:00.
+                          type: string
+                          maxLength: 40
+                          x-kubernetes-validations:
+                            - rule: >-
+                                self.matches('^2[0-9]{3}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-][01][0-9]:[0-5][0-9])$')
+                                && timestamp(self) > timestamp('2000-01-01T00:00:00Z')
+                              message: use a time with seconds and a zone, such as "2026-12-17T13:02:00Z" or "2026-12-17T14:02:00+01:00"
+                        revision:
+                          description: Restores all writes up to and including this revision.
+                          type: integer
+                          format: int64
+                          minimum: 1
+                        latest:
+                          description: Restores every write that the stream has.
+                          type: boolean
+                          enum: [true]
                     storeName:
                       description: The name of an EtcdBackupStore in the same namespace.
                       type: string
@@ -181,6 +232,9 @@ spec:
                   properties:
                     path: {type: string}
                     claimName: {type: string}
+                    targetRevision: {type: integer, format: int64, description: The last revision that was applied from the change stream.}
+                    targetTime: {type: string, format: date-time, description: The time that this revision corresponds to.}
+                    usersAsOf: {type: string, format: date-time, description: "The time of etcd's users and roles, which aren't part of the change stream."}
                     time: {type: string, format: date-time, description: "When the backup was taken, or when the volume's WAL was last written."}
                 revision: {type: integer, format: int64, description: The newest revision in the source.}
                 lastKnownRevision: {type: integer, format: int64, description: The highest revision that the operator saw in the old cluster.}

@@ -109,6 +109,9 @@ BACKUPS = Board("etcd-backups", "etcd: backups", ("namespace",), (
     Panel("Size", _each("backup_size_bytes"), _CLUSTER, "bytes"),
     Panel("Time to save", _each("backup_duration_seconds"), _CLUSTER, "s"),
     Panel("Time to restore", _each("backup_restore_seconds"), _CLUSTER, "s"),
+    Panel("Change stream: time at risk", f"time() - {_each('stream_protected_timestamp_seconds')}", _CLUSTER, "s"),
+    Panel("Change stream: window", f"time() - {_each('stream_window_start_timestamp_seconds')}", _CLUSTER, "s"),
+    Panel("Change stream: waiting for upload", _each("stream_spooled_bytes"), _CLUSTER, "bytes"),
 ))  # fmt: skip
 
 OPERATOR = Board("etcd-operator", "etcd: operator", ("namespace",), (

@@ -92,7 +92,7 @@ class InjectedFault:
                 return bool(view.leader) and view.holder != self.holder
             case Kind.CUT_OPERATOR:
                 return bool(view.leader)
-            case Kind.RESTORE_BACKUP | Kind.LOSE_MAJORITY:
+            case Kind.RESTORE_BACKUP | Kind.RESTORE_MOMENT | Kind.LOSE_MAJORITY:
                 return view.whole and not view.voters & self.target.members
             case _:
                 return view.whole

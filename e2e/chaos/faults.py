@@ -37,6 +37,7 @@ class Kind(StrEnum):
     DEAD_WEBHOOK = "webhook down"
     REJECT_STATUS = "status refused"
     RESTORE_BACKUP = "backup restored"
+    RESTORE_MOMENT = "moment restored"
     LOSE_MAJORITY = "majority lost and restored"
     FRAGMENT = "database fragmented"
     FILL_UP = "database full"
@@ -44,7 +45,7 @@ class Kind(StrEnum):
 
 
 OF_THE_OPERATOR = frozenset({Kind.KILL_OPERATOR, Kind.CUT_OPERATOR})
-RESTORES = frozenset({Kind.RESTORE_BACKUP, Kind.LOSE_MAJORITY})
+RESTORES = frozenset({Kind.RESTORE_BACKUP, Kind.RESTORE_MOMENT, Kind.LOSE_MAJORITY})
 OF_A_MEMBER = frozenset({Kind.KILL, Kind.DELETE_POD, Kind.LOSE_VOLUME})
 OF_A_NODE = frozenset({Kind.POWER_CUT, Kind.LOSE_NODE, Kind.FREEZE, Kind.ISOLATE})
 OF_THE_NETWORK = frozenset({Kind.ISOLATE, Kind.PARTITION_ALL, Kind.CUT_OPERATOR, Kind.SILENCE})
@@ -65,7 +66,7 @@ ROUND = (
     Kind.FREEZE, Kind.ISOLATE, Kind.PARTITION_ALL, Kind.SCALE, *(Kind.KILL_OPERATOR,) * 3, Kind.CUT_OPERATOR,
     Kind.SILENCE,
     Kind.INJECT, Kind.SLOW_WEBHOOK, Kind.DEAD_WEBHOOK, Kind.REJECT_STATUS,
-    Kind.RESTORE_BACKUP, Kind.LOSE_MAJORITY, Kind.FRAGMENT, Kind.FILL_UP, Kind.DAMAGE,
+    Kind.RESTORE_BACKUP, Kind.RESTORE_MOMENT, Kind.LOSE_MAJORITY, Kind.FRAGMENT, Kind.FILL_UP, Kind.DAMAGE,
 )  # fmt: skip
 """One round of faults. It contains every kind, so that no long run misses one."""
 
@@ -183,7 +184,15 @@ def _aim(fault: Fault, view: ClusterView, under_way: Sequence[Target], nodes: Se
             return _aim_at_node(fault, view, under_way, nodes)
         case Kind.PARTITION_ALL | Kind.SILENCE:
             return _aim_at_network(fault, view, under_way)
-        case Kind.SCALE | Kind.RESTORE_BACKUP | Kind.LOSE_MAJORITY | Kind.FRAGMENT | Kind.FILL_UP | Kind.DAMAGE:
+        case (
+            Kind.SCALE
+            | Kind.RESTORE_BACKUP
+            | Kind.RESTORE_MOMENT
+            | Kind.LOSE_MAJORITY
+            | Kind.FRAGMENT
+            | Kind.FILL_UP
+            | Kind.DAMAGE
+        ):
             return _aim_at_cluster(fault, view, under_way)
         case Kind.KILL_OPERATOR | Kind.CUT_OPERATOR:
             return _aim_at_operator(fault, view, under_way)

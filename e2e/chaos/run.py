@@ -23,6 +23,8 @@ from e2e.support.etcd import endpoints
 from e2e.support.kube import Json
 from e2e.support.maintenance import QUICK_ALARM
 from e2e.support.operator import Operator
+from e2e.support.store import Store
+from e2e.support.streams import BACKUP
 from e2e.support.waiting import eventually
 from etcd_operator.etcd.errors import EtcdError
 
@@ -50,6 +52,7 @@ SPEC: Json = {
         "extraArgs": QUICK_ALARM,
     },
     "maintenance": {"compactOnNoSpace": False},
+    "backup": BACKUP,
 }
 
 
@@ -70,7 +73,9 @@ def run(
     `say` gets a line about each event. Nodes and networks always work again in the end. Raises AssertionError if the
     cluster doesn't work before the first fault, and LocalClusterError if a fault can't be undone.
     """
-    target = environment.target.apply(replicas=BASE, **SPEC).becomes_healthy()
+    target = environment.target
+    Store(target.kube, target.namespace).start(environment.cluster)
+    target.apply(replicas=BASE, **SPEC).becomes_healthy()
     order = Settings(str(target.kube.kubeconfig), target.namespace, target.name, KEYS, RATE, CLIENTS, seed)
     traffic = Traffic(order)
     restores = Restores(environment.cluster, target, traffic.so_far)

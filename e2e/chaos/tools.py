@@ -70,7 +70,14 @@ class Tools:
                 self._remove_admission()
             case Fault.KILL | Fault.DELETE_POD | Fault.LOSE_VOLUME | Fault.KILL_OPERATOR:
                 pass
-            case Fault.RESTORE_BACKUP | Fault.LOSE_MAJORITY | Fault.FRAGMENT | Fault.FILL_UP | Fault.DAMAGE:
+            case (
+                Fault.RESTORE_BACKUP
+                | Fault.RESTORE_MOMENT
+                | Fault.LOSE_MAJORITY
+                | Fault.FRAGMENT
+                | Fault.FILL_UP
+                | Fault.DAMAGE
+            ):
                 pass
 
     def restore(self) -> None:
@@ -111,6 +118,7 @@ class Tools:
             Fault.DEAD_WEBHOOK: self._stop_webhook,
             Fault.REJECT_STATUS: lambda aim: self._install(aim, no_updates(self.target, rejection_message(aim.fault))),
             Fault.RESTORE_BACKUP: lambda aim: self.restores.from_backup(f"fault-{aim.fault.number}"),
+            Fault.RESTORE_MOMENT: lambda aim: self.restores.to_moment(f"fault-{aim.fault.number}", aim.fault.pick),
             Fault.LOSE_MAJORITY: lambda _: self.restores.from_volumes(),
             Fault.FRAGMENT: lambda aim: upkeep.fragment(partial(self._interrupt, aim)),
             Fault.FILL_UP: lambda aim: upkeep.fill_up(partial(self._interrupt, aim)),

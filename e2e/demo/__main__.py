@@ -25,6 +25,7 @@ from e2e.support.plugin import Plugin
 from e2e.support.prometheus import install_operator
 from e2e.support.receiver import Receiver
 from e2e.support.stack import RELEASE
+from e2e.support.streams import has_uploaded, streams
 
 app = typer.Typer(add_completion=False)
 
@@ -50,7 +51,7 @@ def demo(
     orders = Orders(kube, namespace)
     if not isinstance(cluster, LocalCluster) and orders.exists():
         raise DemoError(
-            f"the EtcdCluster {namespace}/{orders.name} exists, and the demo would destroy two of its volumes: "
+            f"the EtcdCluster {namespace}/{orders.name} exists, and the demo would destroy its volumes: "
             "run `python -m e2e.demo --namespace NAME` with an empty namespace"
         )
     with ThreadPoolExecutor() as pool:
@@ -64,6 +65,7 @@ def demo(
         _monitor(console, cluster, orders)
     else:
         _restore(console, orders)
+        _restore_from_stream(console, orders)
     _print_next_steps(console, cluster, orders, orders.status())
     if seconds is not None:
         console.print(
@@ -132,6 +134,27 @@ def _restore(console: Console, orders: Orders) -> None:
         orders.watch(shown)
     console.print(f"\nThe application reads its last write, with the same Secret {secret}:\n")
     _run(console, orders, application.reader(secret=secret, image=_image()))
+
+
+def _restore_from_stream(console: Console, orders: Orders) -> None:
+    etcd = streams(EtcdCluster(orders.kube, orders.namespace, orders.name))
+    secret = orders.status()["clientSecret"]
+    console.rule("All three volumes are destroyed")
+    console.print("The application writes again. Within five seconds, the change stream uploads that write.\n")
+    _run(console, orders, application.manifest(secret=secret, image=_image(), write=application.STREAMED_WRITE))
+    has_uploaded(etcd, max(member["revision"] for member in _members(orders)))
+    for command, printed in disaster.lose(etcd, etcd.members()).items():
+        _command(console, command, printed)
+    disaster.recovery(etcd, left=0)
+    _plugin(console, orders, "restore", "--to-latest", "--yes")
+    with view(console) as shown:
+        orders.watch(shown)
+    console.print("\nThe write has survived:\n")
+    _run(console, orders, application.reader(secret=secret, image=_image()))
+
+
+def _members(orders: Orders) -> list[Json]:
+    return list(Plugin(orders.kube.kubeconfig, orders.namespace).json("status", orders.name)["members"])
 
 
 def _monitor(console: Console, cluster: Cluster, orders: Orders) -> None:

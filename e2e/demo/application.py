@@ -9,6 +9,7 @@ from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, ENDPOINTS, KE
 NAME = "orders-application"
 WRITE = ("etcdctl", "put", "greeting", "hello from a Pod with a client certificate")
 LAST_WRITE = ("etcdctl", "put", "greeting", "the last write before the disaster")
+STREAMED_WRITE = ("etcdctl", "put", "greeting", "this write is in no snapshot, and soon on no volume")
 READ = ("etcdctl", "get", "greeting")
 FINISHES_WITHIN = 90.0
 

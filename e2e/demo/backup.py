@@ -9,7 +9,7 @@ from e2e.support.kube import Json, Kind, Kube
 from e2e.support.store import Store
 from e2e.support.waiting import eventually
 
-SETTINGS: Json = {"backup": {"storeName": "prod", "schedule": "0 * * * *"}}
+SETTINGS: Json = {"backup": {"storeName": "prod", "schedule": "0 * * * *", "continuous": {"interval": "5s"}}}
 COMPLETE_WITHIN = 120.0
 
 
@@ -33,3 +33,4 @@ def take(cluster: Cluster, kube: Kube, namespace: str, name: str) -> None:
 
     eventually(tested, within=COMPLETE_WITHIN)
     orders.becomes("BackupHealthy", "True")
+    orders.becomes("ContinuousBackupHealthy", "True", within=COMPLETE_WITHIN)

@@ -25,6 +25,7 @@ FAULTS = (
     Fault(6, Kind.DELETE_POD, seconds=0, pause=1, pick=0.2),
     Fault(7, Kind.CUT_OPERATOR, seconds=12, pause=1, pick=0),
     Fault(8, Kind.KILL, seconds=0, pause=1, pick=0.1),
+    Fault(16, Kind.RESTORE_MOMENT, seconds=0, pause=3, pick=0.5),
     Fault(9, Kind.RESTORE_BACKUP, seconds=0, pause=3, pick=0),
     Fault(10, Kind.KILL_OPERATOR, seconds=0, pause=0, pick=0),
     Fault(11, Kind.LOSE_MAJORITY, seconds=0, pause=0, pick=0),

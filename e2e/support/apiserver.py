@@ -66,6 +66,7 @@ class ApiServer:
     apiserver: Path
     etcd: Path
     external_etcd: str = ""
+    flags: tuple[str, ...] = ()
     token: str = field(default_factory=lambda: secrets.token_hex(16))
     port: int = 0
     etcd_port: int = 0
@@ -73,9 +74,9 @@ class ApiServer:
     _processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
 
     @classmethod
-    def built(cls, directory: Path, *, external_etcd: str = "") -> Self:
+    def built(cls, directory: Path, *, external_etcd: str = "", flags: tuple[str, ...] = ()) -> Self:
         """Return an API server of the version that the local cluster runs. It is built if it isn't cached."""
-        return cls(directory, binaries.ensure("kube-apiserver"), binaries.ensure("etcd"), external_etcd)
+        return cls(directory, binaries.ensure("kube-apiserver"), binaries.ensure("etcd"), external_etcd, flags)
 
     @property
     def url(self) -> str:
@@ -195,6 +196,7 @@ class ApiServer:
                 "--service-cluster-ip-range=10.96.0.0/16",
                 # This plugin needs a ServiceAccount for each Pod, and no controller creates any.
                 "--disable-admission-plugins=ServiceAccount",
+                *self.flags,
             ],
         )
         self._wait_ready("kube-apiserver", f"{self.url}/readyz")

@@ -167,6 +167,11 @@ class StreamReport:
     uploaded_bytes: int = 0
     uploaded_segments: int = 0
 
+    @property
+    def is_open(self) -> bool:
+        """Whether a restore would reach `protected_revision`."""
+        return bool(self.windows) and self.windows[-1].until_revision is None
+
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse the streamer's answer."""

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Self
 
+from etcd_operator.api.stream import StreamSettings
 from etcd_operator.api.times import duration
 
 if TYPE_CHECKING:
@@ -57,6 +58,7 @@ class BackupSettings:
     storage_class_name: str | None
     resources: Json
     dismissed_clusters: tuple[str, ...] = ()
+    continuous: StreamSettings | None = None
 
     @classmethod
     def parse(cls, spec: Json) -> Self:
@@ -73,6 +75,7 @@ class BackupSettings:
             storage_class_name=spec.get("storageClassName"),
             resources=spec["resources"],
             dismissed_clusters=tuple(spec.get("dismissedClusters", ())),
+            continuous=StreamSettings.parse(spec["continuous"]) if "continuous" in spec else None,
         )
 
 

@@ -15,6 +15,7 @@ from etcd_operator.api.maintenance import MaintenanceSettings
 from etcd_operator.api.network import PolicySettings, ServiceSettings
 from etcd_operator.api.pin import Pin
 from etcd_operator.api.sizing import Sizing
+from etcd_operator.api.stream import RestoreTarget
 from etcd_operator.api.times import duration
 from etcd_operator.api.user import AuthSettings
 
@@ -153,7 +154,7 @@ class RestoreSettings:
 
     `path` is a path in the EtcdBackupStore; None selects the backups of a cluster with this name and namespace.
     The download is stored in a temporary volume of `storage_class_name`, or on the node's disk if that is None. With
-    `volumes` there is no store.
+    `volumes` there is no store. With a `target`, the change stream is applied up to that moment.
     """
 
     store_name: str
@@ -165,12 +166,19 @@ class RestoreSettings:
     in_place: bool = False
     volumes: VolumeSource | None = None
     skip_hash_check: bool = False
+    target: RestoreTarget | None = None
+
+    def path_in_store(self, namespace: str, name: str) -> str:
+        """Return `path`, or its default for the cluster with this name."""
+        return self.path or f"{namespace}/{name}"
 
     def advice(self, field: str) -> str:
         """Return how a user sets `field`, such as `path`. The source of an EtcdRestore can't be changed."""
+        inside = "backup." if field in {"storeName", "path", "identitySecretName", "skipHashCheck", "target"} else ""
+        if self.target is not None and field in {"storeName", "path"}:
+            field = f"target.{field}"
         if not self.in_place:
             return f"set bootstrap.restore.{field}"
-        inside = "backup." if field in {"storeName", "path", "identitySecretName", "skipHashCheck"} else ""
         return f"delete the EtcdRestore, and in a new one set {inside}{field}"
 
 
@@ -192,8 +200,9 @@ class Bootstrap:
             restore=None
             if restore is None
             else RestoreSettings(
-                store_name=restore["storeName"],
-                path=restore.get("path"),
+                store_name=restore.get("target", restore)["storeName"],
+                path=restore.get("target", restore).get("path"),
+                target=RestoreTarget.parse(restore["target"]) if "target" in restore else None,
                 identity_secret_name=restore.get("identitySecretName"),
                 skip_hash_check=restore.get("skipHashCheck", False),
                 if_missing=IfMissing(restore["ifMissing"]),

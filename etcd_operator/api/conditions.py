@@ -38,6 +38,10 @@ class ConditionType(Word):
     BLOCKED = "Blocked", "Something that the spec asks for can't be done."
     NODE_LOSS_RECOVERY = "NodeLossRecovery", "The operator can read nodes, so it replaces members of lost ones."
     BACKUP_HEALTHY = "BackupHealthy", "A restore would find a recent backup of this cluster, and one passed a test."
+    CONTINUOUS_BACKUP_HEALTHY = (
+        "ContinuousBackupHealthy",
+        "A restore would reach the writes of the last seconds. Only clusters with `backup.continuous` have it.",
+    )
     DATA_ROLLED_BACK = "DataRolledBack", "The members have come back with older data, and no user has accepted that."
 
 
@@ -171,6 +175,14 @@ class Reason(Word):
     EARLIER_BACKUPS = "EarlierBackups", "The store has backups of an earlier cluster with this name."
     NOT_RESTORABLE = "NotRestorable", "A restore without `path` wouldn't take the last backup."
     STORE_NOT_CHECKED = "StoreNotChecked", "It isn't known which backup a restore would take."
+    STREAMING = "Streaming", "The change stream is uploaded as it happens, and has a base snapshot."
+    STREAM_NOT_RUNNING = "NotRunning", "The Pod of the change stream doesn't run, or an emergency has stopped it."
+    STREAM_UNREACHABLE = "StreamUnreachable", "The Pod of the change stream doesn't respond to the operator."
+    STORE_FAILING = "StoreFailing", "The change stream can't be uploaded."
+    BEHIND = "Behind", "Recent writes may be missing from the change stream."
+    GAP = "Gap", "The change stream has lost writes, and waits for a new base snapshot."
+    NO_BASE = "NoBase", "There is no snapshot yet to which the change stream can be applied."
+    STREAM_TEST_FAILED = "TestFailed", "The last restore test of the change stream failed."
 
 
 class WarningReason(Word):
@@ -183,6 +195,7 @@ class WarningReason(Word):
     HASHES_NOT_COMPARED = "HashesNotCompared", "The last comparison of the members' data had no result."
     UNEVEN_SPREAD = "UnevenSpread", "The loss of one node or zone would cost the quorum."
     RESTORE_IGNORED = "RestoreIgnored", "`bootstrap.restore` was set or changed after the cluster had started."
+    SOURCE_STILL_RUNS = "SourceStillRuns", "The cluster was restored from a change stream that was still growing."
     UNUSED_VOLUMES = (
         "UnusedVolumes",
         "A restore or a removed member has left volumes, which the operator never deletes.",
@@ -238,6 +251,7 @@ class BlockReason(Word):
     REJECTED_BY_ETCD = "RejectedByEtcd", "etcd rejects a change."
     REJECTED_BY_KUBERNETES = "RejectedByKubernetes", "The API server or an admission policy rejects a change."
     API_SERVER = "APIServerError", "The API server or an admission webhook fails or is slow."
+    TARGET_UNREACHABLE = "TargetUnreachable", "The change stream doesn't cover the time or revision to restore."
     UNSCHEDULABLE = "Unschedulable", "Kubernetes finds no node for a Pod."
     IMAGE = "ImageUnavailable", "A node can't pull an image."
     VOLUME_UNAVAILABLE = "VolumeUnavailable", "Kubernetes can't provision, expand or attach a volume."

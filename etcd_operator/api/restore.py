@@ -7,6 +7,7 @@ from enum import StrEnum
 from typing import Self
 
 from etcd_operator.api.cluster import Json, RestoreSettings, VolumeSource
+from etcd_operator.api.stream import RestoreTarget
 
 
 class InPlacePhase(StrEnum):
@@ -48,9 +49,11 @@ class RestoreSpec:
     def parse(cls, spec: Json) -> Self:
         """Parse the spec as the API server returns it."""
         backup, volumes = spec.get("backup", {}), spec.get("volumes")
+        where = backup.get("target", backup)
         source = RestoreSettings(
-            store_name=backup.get("storeName", ""),
-            path=backup["path"] if volumes is None else f"volumes/{volumes['clusterID']}",
+            store_name=where.get("storeName", ""),
+            path=where["path"] if volumes is None else f"volumes/{volumes['clusterID']}",
+            target=RestoreTarget.parse(where) if "target" in backup else None,
             identity_secret_name=backup.get("identitySecretName"),
             skip_hash_check=backup.get("skipHashCheck", False),
             accept_corrupt=spec["acceptCorrupt"],

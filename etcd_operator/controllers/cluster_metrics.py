@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.backup import RestoreTests
@@ -21,7 +22,6 @@ from etcd_operator.status.expiry import expiries
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from datetime import datetime
 
     from prometheus_client import Gauge
 
@@ -60,6 +60,7 @@ class ClusterMetrics:
             **_present(_of_databases(metrics, observed)),
             **_present(_of_certificates(metrics, observed)),
             **_present(_of_maintenance(metrics, observed)),
+            **_present(_of_stream(metrics, observed)),
         }
         for gauge, *labels in self._values.keys() - values.keys():
             gauge.remove(*cluster, *labels)
@@ -101,6 +102,8 @@ def _of_status(metrics: Metrics, observed: Observation, status: Json) -> Samples
     ):
         yield (gauge,), int(conditions[condition]["status"] == "True")
     yield (metrics.backup_state, conditions[ConditionType.BACKUP_HEALTHY]["reason"]), 1
+    if stream := conditions.get(ConditionType.CONTINUOUS_BACKUP_HEALTHY):
+        yield (metrics.stream_state, stream["reason"]), 1
     yield (metrics.blocked,), len(blocked)
     yield from (((metrics.blocked_reason, each["reason"]), 1) for each in blocked)
     yield from (((metrics.warning, each["reason"]), 1) for each in status.get("warnings", ()))
@@ -163,6 +166,25 @@ def _of_backups(metrics: Metrics, observed: Observation) -> Samples:
     yield (metrics.backup_seconds,), last.save_seconds if last else None
     yield (metrics.backup_bytes,), last.stored_bytes if last else None
     yield (metrics.restore_seconds,), tested.restore_seconds if tested else None
+
+
+def _of_stream(metrics: Metrics, observed: Observation) -> Samples:
+    stream, settings = observed.stream, observed.cluster.spec.backup
+    if stream is None or settings is None or not observed.cluster.spec.replicas:
+        return
+    if (report := stream.report) is not None:
+        yield (metrics.stream_spooled,), report.spooled_bytes
+        yield (metrics.stream_gap,), _seconds(report.last_gap.until_time) if report.last_gap else None
+    if (reached := stream.reached) is not None:
+        yield (metrics.stream_protected,), _seconds(reached.protected_time)
+        yield (metrics.stream_start,), _seconds(start := reached.windows[-1].from_time)
+        if settings.restore_test is not RestoreTests.NEVER:
+            test = reached.test
+            yield (metrics.stream_tested,), _seconds(test.tested_at if test is not None and test.passed else start)
+
+
+def _seconds(time: str) -> float | None:
+    return datetime.fromisoformat(time).timestamp() if time else None
 
 
 def _saved_at(backup: Backup | None, *, default: datetime | None) -> float | None:

@@ -3,18 +3,15 @@
 from __future__ import annotations
 
 from datetime import datetime
-from http import HTTPStatus
 from typing import TYPE_CHECKING
 
-import aiohttp
-
 from etcd_operator.agent_api.reports import Failure, FoundBackup, Published, RestoreReports, Snapshot, VolumeLog, read
-from etcd_operator.agent_api.untrusted import json_object
+from etcd_operator.agent_api.untrusted import Limits
 from etcd_operator.api.backup import StoreSpec
-from etcd_operator.cancellation import deadline
 from etcd_operator.kube.errors import NotFound, Refused
 from etcd_operator.observation import Cause, Problem, RestorePod, Unknown
 from etcd_operator.observe import parse
+from etcd_operator.observe.agent import ask_agent
 from etcd_operator.observe.container_problem import CONFIG_TROUBLE, IMAGE_TROUBLE
 from etcd_operator.observe.containers import container_error, report_of, unscheduled
 from etcd_operator.resources.kinds import Kind
@@ -23,7 +20,6 @@ from etcd_operator.resources.restore_pod import (
     DEFRAGMENT,
     FETCH,
     FIND,
-    PROGRESS_PORT,
     PUBLISH,
     REPLAY,
     RESTORE,
@@ -49,8 +45,8 @@ _CRASHES = 3
 _PROGRESS_WITHIN = 0.25
 """Seconds to wait for the progress of a download."""
 
-_LARGEST_PROGRESS = 1024
-"""Bytes. The agent's answer has about 50."""
+_PROGRESS = Limits(size=1024, depth=2, tokens=32)
+"""The agent's answer has about 50 bytes."""
 
 
 def parse_restore_pod(body: Json) -> RestorePod:
@@ -151,22 +147,9 @@ def _store_name(cluster: Cluster) -> str:
 async def download_progress(ip: str) -> int | None:
     """Return how many percent of the snapshot the Pod at this address has downloaded; None if it doesn't say.
 
-    It is rounded down to tens, because each change is written to the status. Any program may answer at that address, so
-    this follows no redirect, decompresses nothing, and reads only a short answer.
+    It is rounded down to tens, because each change is written to the status.
     """
-    host = f"[{ip}]" if ":" in ip else ip
-    try:
-        async with (
-            deadline(_PROGRESS_WITHIN),
-            aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(), trust_env=False, auto_decompress=False) as session,
-            session.get(f"http://{host}:{PROGRESS_PORT}/", allow_redirects=False) as answer,
-        ):
-            length = answer.content_length
-            if answer.status != HTTPStatus.OK or length is None or length > _LARGEST_PROGRESS:
-                return None
-            found = json_object((await answer.content.readexactly(length)).decode())
-    except (aiohttp.ClientError, TimeoutError, ValueError, EOFError):
-        return None
+    found = await ask_agent(ip, _PROGRESS, within=_PROGRESS_WITHIN)
     done, total = found.get("done"), found.get("total")
     if type(done) is int and type(total) is int and total and 0 <= done <= total:
         return 10 * done // total * 10

@@ -43,6 +43,7 @@ class Operation(Enum):
     ADMINISTER = "Move leadership, compare hashes, clear alarms, change users"
     DELETE_CLAIM = "Delete a claim with data"
     BACK_UP = "Take or delete a backup"
+    STREAM = "Upload the change stream"
     ADMIT_CLIENTS = "Send clients to any member"
     ADMIT_SUSPECT = "Send clients to a member that was outvoted or not compared"
     ROTATE = "Start the rotation of a CA"
@@ -58,12 +59,12 @@ _SPREADS_DAMAGE = frozenset(
         Operation.ADMIT_SUSPECT,
     }
 )
-_NEEDS_A_CLUSTER = frozenset({Operation.BACK_UP, Operation.ADMIT_CLIENTS, Operation.ROTATE})
+_NEEDS_A_CLUSTER = frozenset({Operation.BACK_UP, Operation.STREAM, Operation.ADMIT_CLIENTS, Operation.ROTATE})
 
 FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
     # A restore needs a usable CA, so an expired one can be replaced. The rotation then waits for its restarts.
     Emergency.ROLLBACK: frozenset(Operation) - {Operation.ROTATE, Operation.ROTATE_AGAIN},
-    Emergency.DATA_DIFFERS: _SPREADS_DAMAGE | {Operation.BACK_UP},
+    Emergency.DATA_DIFFERS: _SPREADS_DAMAGE | {Operation.BACK_UP, Operation.STREAM},
     # A backup compares its source with another member, and one member may stay in doubt for days.
     Emergency.DATA_IN_DOUBT: _SPREADS_DAMAGE,
     Emergency.RESTORE_PREPARING: frozenset({Operation.ROTATE}),

@@ -46,7 +46,7 @@ def operations(state: ClusterState, step: Step) -> tuple[Operation, ...]:  # noq
     """Return what the step does that an emergency may forbid; nothing if it is always allowed."""
     match step:
         case Create():
-            return (Operation.BACK_UP,) if step.kind in {Kind.BACKUP, Kind.JOB} else ()
+            return _of_creation(state, step)
         case Patch():
             return _of_pod_patch(state, step) if step.kind is Kind.POD else ()
         case Delete():
@@ -80,6 +80,12 @@ def disrupts(state: ClusterState, step: Step) -> bool:
             return False
         case _:
             assert_never(step)
+
+
+def _of_creation(state: ClusterState, step: Create) -> tuple[Operation, ...]:
+    if step.kind is Kind.POD and step.name == state.identity.stream_pod:
+        return (Operation.STREAM,)
+    return (Operation.BACK_UP,) if step.kind in {Kind.BACKUP, Kind.JOB} else ()
 
 
 def _of_pod_patch(state: ClusterState, step: Patch) -> tuple[Operation, ...]:

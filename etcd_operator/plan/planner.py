@@ -47,7 +47,8 @@ only at what was observed, and none relies on another one's step in the same pla
 Beside them, CAs are renewed. update_cas rotates them only if no step affects a Secret or a member.
 
 With nothing else to do, keep_client_ca updates the copy of the client CA. NetworkPolicies are applied beside any plan,
-because the first Pod of a restore already needs its policy. So is what is known about the data on each claim.
+because the first Pod of a restore already needs its policy. So is what is known about the data on each claim,
+and the Pod of the change stream, which has to stop in most emergencies.
 
 stalls.py reports a plan that has waited for too long, and requests.py what waits for the end of an emergency. Last,
 check.py removes the steps that an emergency forbids (holds.py), and rejects a plan with two disruptions.
@@ -65,6 +66,7 @@ from etcd_operator.plan.check import checked, combined
 from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.facts.ca_rotation import secrets_are_current
 from etcd_operator.plan.facts.rollback import with_rollback
+from etcd_operator.plan.facts.stream import awaiting_flush
 from etcd_operator.plan.in_place.phases import restore_in_place
 from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
 from etcd_operator.plan.pins import with_pins
@@ -92,6 +94,7 @@ from etcd_operator.plan.rules.restore import (
     select_backup,
 )
 from etcd_operator.plan.rules.retired import forget_abandoned, retire_volumes
+from etcd_operator.plan.rules.stream import with_stream
 from etcd_operator.plan.rules.users import next_auth_record, sync_users
 from etcd_operator.plan.rules.versions import set_version
 from etcd_operator.plan.sizing import with_sizing
@@ -109,6 +112,8 @@ def hibernate(state: ClusterState) -> Plan | None:
     """With `replicas: 0`, stop all members, set the owner of their claims, and keep the CAs from expiring."""
     if state.observed.cluster.spec.replicas > 0:
         return None
+    if flushing := awaiting_flush(state, Action.HIBERNATE):
+        return flushing
     return stop_all(state) or set_claim_owner(state) or _update_hibernated_cas(state) or stay_hibernated(state)
 
 
@@ -192,7 +197,7 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     state = with_rollback(ClusterState(observed, start_check, entropy))
     decision = restore_in_place(state, _manage) or with_backup_verdict(state, _manage(state))
     decision = with_waiting_requests(state, with_stall(observed, decision))
-    decision = with_policies(state, with_data_states(state, decision))
+    decision = with_stream(state, with_policies(state, with_data_states(state, decision)))
     return checked(state, replace(decision, auth=next_auth_record(observed)))
 
 

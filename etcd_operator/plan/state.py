@@ -39,7 +39,7 @@ class Takeover:
 
     `names` are taken. The new revision is at least `revision`. With `keeps_cas`, no CA may be created or rotated.
     `client_ca` is the Secret with an earlier cluster's CA. `version` is the etcd version of the members whose volumes
-    are the source.
+    are the source, and `streamed` the revision that their change stream reaches.
     """
 
     names: frozenset[str] = frozenset()
@@ -47,6 +47,7 @@ class Takeover:
     keeps_cas: bool = False
     client_ca: str | None = None
     version: str | None = None
+    streamed: int | None = None
 
 
 @dataclass(frozen=True)

@@ -85,6 +85,11 @@ class MembershipRecord:
         return "" if self.rollback is None or self.rolled_back else timestamp(self.rollback.since)
 
     @property
+    def epoch(self) -> str:
+        """A name of the data's history. It changes with each restore and each accepted rollback."""
+        return f"{self.cluster_id or 0:x} {self.accepted_rollback}".strip()
+
+    @property
     def held(self) -> tuple[str, ...]:
         """Members that must not start, because their data may be newer than the quorum's data."""
         return () if self.rollback is None else self.rollback.held

@@ -21,6 +21,9 @@ class Reported:
     reasons of all blockers, and `missing_objects` the names of objects that Kubernetes didn't let the operator create.
     `plan` is the action and the message of the last plan, which were the same since `plan_since`. `drops_fields` is
     whether the CRD of 0.1.0 has removed fields from it, so that the results of comparing hashes can't be saved.
+
+    `has_stream` is whether the Pod of a change stream may exist. While that doesn't report, `streamed` has the last
+    revision that is known to be in the store, by the epoch of the record.
     """
 
     revision: int
@@ -31,6 +34,8 @@ class Reported:
     plan: tuple[str, str]
     plan_since: datetime | None
     drops_fields: bool
+    has_stream: bool
+    streamed: Mapping[str, int]
 
     def unchanged_since(self, action: str, message: str, now: datetime) -> datetime:
         """Return since when the status has shown this plan; `now` if it shows another one."""
@@ -40,7 +45,7 @@ class Reported:
 def read_reported(status: Json) -> Reported:
     """Return what the `status` of an EtcdCluster reports."""
     plan, certificates = status.get("plan", {}), status.get("certificates", {})
-    blockers = plan.get("blocked", ())
+    blockers, stream = plan.get("blocked", ()), status.get("backup", {}).get("continuous", {})
     return Reported(
         revision=status.get("lastKnownRevision", {}).get("revision", 0),
         ca_generations={name: certificates.get(name, {}).get("generation", 0) for name in ("peerCA", "clientCA")},
@@ -50,4 +55,6 @@ def read_reported(status: Json) -> Reported:
         plan=(plan.get("action", ""), plan.get("message", "")),
         plan_since=datetime.fromisoformat(plan["unchangedSince"]) if "unchangedSince" in plan else None,
         drops_fields="plan" in status and "sizing" not in status,
+        has_stream=bool(stream),
+        streamed={stream["last"]["epoch"]: stream["last"]["revision"]} if "last" in stream else {},
     )

@@ -10,6 +10,7 @@ if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
 
 _VOLUME_FIELDS = ("claimName", "term", "index", "sizeBytes", "majority")
+_TARGET_FIELDS = ("requested", "time", "sizeBytes", "stillArriving")
 
 
 class RestorePhase(StrEnum):
@@ -35,6 +36,20 @@ class SourceVolume:
 
 
 @dataclass(frozen=True, slots=True)
+class StreamPoint:
+    """Where in the change stream a restore ends. The `Restore` has its revision.
+
+    `requested` is the target as text, and empty if the latest write was the default. `time` is empty if unknown.
+    `size` is the most bytes that the result can have, and `arriving` whether the source was still uploading changes.
+    """
+
+    requested: str
+    time: str
+    size: int
+    arriving: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Restore:
     """The backup from which the cluster is restored, and how far that is.
 
@@ -44,7 +59,7 @@ class Restore:
     `copies` are earlier first members whose volumes have the data, too. They are kept until the restore is complete.
 
     If the source is a `volume`, there is no store. `source_cluster_id` is the cluster that had the data, if known, and
-    `authentication` whether it is enabled in the data.
+    `authentication` whether it is enabled in the data. With a `target`, the backup is the base of a change stream.
     """
 
     store_name: str
@@ -60,6 +75,7 @@ class Restore:
     volume: SourceVolume | None = None
     source_cluster_id: str = ""
     authentication: bool = False
+    target: StreamPoint | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +90,7 @@ class Replaced:
 
 def read_restore(saved: Json, *, complete: bool) -> Restore:
     """Return the saved restore. If clients can connect, it is `complete`, even if someone has saved an old phase."""
-    volume = saved.get("volume")
+    volume, target = saved.get("volume"), saved.get("target")
     return Restore(
         store_name=saved["storeName"],
         requested_path=saved["requestedPath"],
@@ -89,6 +105,7 @@ def read_restore(saved: Json, *, complete: bool) -> Restore:
         volume=volume and SourceVolume(*(volume[name] for name in _VOLUME_FIELDS)),
         source_cluster_id=saved.get("sourceClusterID", ""),
         authentication=saved.get("authentication", False),
+        target=target and StreamPoint(*(target[name] for name in _TARGET_FIELDS)),
     )
 
 
@@ -110,6 +127,8 @@ def restore_status(restore: Restore) -> Json:
         fields["copies"] = list(restore.copies)
     if restore.volume is not None:
         fields["volume"] = dict(zip(_VOLUME_FIELDS, astuple(restore.volume), strict=True))
+    if restore.target is not None:
+        fields["target"] = dict(zip(_TARGET_FIELDS, astuple(restore.target), strict=True))
     if restore.source_cluster_id:
         fields["sourceClusterID"] = restore.source_cluster_id
     if restore.authentication:

@@ -61,6 +61,13 @@ def backup_after_dismissal(identity: Identity, uids: Iterable[str], at: datetime
     return body
 
 
+def base_backup(identity: Identity, token: str, at: datetime, *, restore_test: bool) -> Json:
+    """Return the EtcdBackup that the change stream has asked for with `token`. The retention applies to it."""
+    body = _backup(identity, f"{identity.name}-base-{token}", {SLOT: timestamp(at)})
+    body["spec"]["restoreTest"] = restore_test
+    return body
+
+
 def _backup(identity: Identity, name: str, annotations: dict[str, str]) -> Json:
     return {
         "apiVersion": Kind.BACKUP.value.api_version,

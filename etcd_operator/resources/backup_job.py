@@ -14,11 +14,9 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.restored import restore_arguments, serve_arguments
 from etcd_operator.api import GROUP
-from etcd_operator.api.cluster import ClientTLS
 from etcd_operator.api.times import duration_text
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.resources.agent import (
-    LOST_NODE,
     agent_container,
     agent_pod,
     container,
@@ -26,12 +24,18 @@ from etcd_operator.resources.agent import (
     with_work_space,
     work_volume,
 )
-from etcd_operator.resources.from_members import annotations_of, labels_of, node_affinity_of
+from etcd_operator.resources.client_pod import (
+    about_pod,
+    agent_labels,
+    beside_members,
+    client_scheme,
+    tls_arguments,
+    tls_mounts,
+    tls_volumes,
+)
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import CLIENT_PORT, Identity, member_host
-from etcd_operator.resources.ownership import CLUSTER_UID
 from etcd_operator.resources.pod import image
-from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY
 from etcd_operator.resources.tuning import tuning
 
 if TYPE_CHECKING:
@@ -44,10 +48,6 @@ if TYPE_CHECKING:
 
 BACKUP = f"{GROUP}/backup"
 """The label of a Job and its Pods with the UID of the EtcdBackup."""
-
-BACKUP_OF = f"{GROUP}/backup-of"
-"""The label with the UID of the EtcdCluster. They have no other label of the cluster, so they aren't among its objects.
-"""
 
 STORE = f"{GROUP}/store"
 """The annotation with the name of the EtcdBackupStore. The cluster's spec may name another one by now."""
@@ -73,7 +73,7 @@ RETRIES = 6
 KEPT_AFTER_END = 24 * 60 * 60
 """Seconds for which a failed Job and its logs are kept."""
 
-_WORK, _TLS = "/work", "/etc/etcd-tls"
+_WORK = "/work"
 _WORK_VOLUME_FACTOR = 3
 """Space for the restore test, as a multiple of the database size."""
 
@@ -98,12 +98,7 @@ def backup_job(
 ) -> Json:
     """Return the Job for the EtcdBackup in `observed`. `agent` is the operator's own image."""
     identity, uid = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), observed.backup.meta.uid
-    labels = {
-        "app.kubernetes.io/name": "etcd-backup",
-        "app.kubernetes.io/managed-by": "etcd-operator",
-        BACKUP: uid,
-        BACKUP_OF: identity.uid,
-    }
+    labels = {**agent_labels(identity), BACKUP: uid}
     owner = {
         "apiVersion": Kind.BACKUP.value.api_version,
         "kind": Kind.BACKUP.value.kind,
@@ -138,18 +133,13 @@ def backup_job(
             "ttlSecondsAfterFinished": KEPT_AFTER_END,
             "podFailurePolicy": {"rules": [evicted, final, *others]},
             "template": {
-                "metadata": _about_pod(cluster.spec, labels),
+                "metadata": about_pod(cluster.spec, labels),
                 "spec": _pod(observed, cluster, settings, store, agent),
             },
         },
     }
     body["metadata"]["annotations"][SPEC_HASH] = spec_hash(body)
     return body
-
-
-def _about_pod(spec: ClusterSpec, labels: dict[str, str]) -> Json:
-    annotations = annotations_of(spec.pod)
-    return {"labels": labels_of(spec.pod) | labels, **({"annotations": annotations} if annotations else {})}
 
 
 def _pod(
@@ -173,15 +163,9 @@ def _pod(
     space = _WORK_VOLUME_FACTOR * spec.sizing.database if observed.spec.restore_test else 0
     return {
         **agent_pod(spec.pod, store, (*spec.image.pull_secrets, *agent.pull_secrets)),
-        "nodeSelector": spec.pod.node_selector,
-        "tolerations": [*spec.pod.tolerations, *LOST_NODE],
-        # Prefer nodes without members, which need their disks and CPUs.
-        "affinity": {
-            **node_affinity_of(spec.pod),
-            "podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [_apart(identity)]},
-        },
+        **beside_members(identity, spec),
         "initContainers": [
-            agent_of(SAVE, [*save, *recipients], mounts=[work, *_files(spec)]),
+            agent_of(SAVE, [*save, *recipients], mounts=[work, *tls_mounts(spec)]),
             *(test if observed.spec.restore_test else ()),
         ],
         "containers": [with_work_space(agent_of(PRUNE, prune, mounts=[work]), volumes[0], space)],
@@ -189,15 +173,9 @@ def _pod(
     }
 
 
-def _apart(identity: Identity) -> Json:
-    members = {"matchLabels": {CLUSTER_UID: identity.uid}}
-    return {"weight": 100, "podAffinityTerm": {"labelSelector": members, "topologyKey": "kubernetes.io/hostname"}}
-
-
 def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSettings) -> Iterator[str]:
     identity = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)
-    tls = cluster.spec.tls.client
-    scheme = "http" if tls is ClientTLS.OFF else "https"
+    scheme = client_scheme(cluster.spec)
     members = (f"{scheme}://{member_host(identity, name)}:{CLIENT_PORT}" for name in cluster.record.voters)
     yield from ("save", f"{identity.namespace}/{identity.name}", f"--name={observed.backup.meta.name}")
     yield from (f"--uid={identity.uid}", "--inherit")
@@ -211,12 +189,7 @@ def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSetting
     yield f"--endpoints={','.join(members)}"
     yield f"--timeout={duration_text(settings.timeout)}"
     yield f"--context={json.dumps({'spec': observed.cluster_spec}, separators=(',', ':'))}"
-    if tls is not ClientTLS.OFF:
-        yield f"--cacert={_TLS}/{CA_BUNDLE}"
-    if cluster.reported.has_server_name:
-        yield f"--server-name={identity.client_service}.{identity.namespace}.svc"
-    if tls is ClientTLS.MUTUAL:
-        yield from (f"--cert={_TLS}/{CERTIFICATE}", f"--key={_TLS}/{KEY}")
+    yield from tls_arguments(identity, cluster)
     if observed.backup.slot is None:
         # A user who creates an EtcdBackup again, as a Helm hook does, wants a new backup. The agent never replaces one.
         yield f"--request-id={observed.backup.meta.uid}"
@@ -260,12 +233,7 @@ def _serve(spec: ClusterSpec, settings: BackupSettings) -> Json:
     }
 
 
-def _files(spec: ClusterSpec) -> tuple[Json, ...]:
-    return () if spec.tls.client is ClientTLS.OFF else ({"name": "tls", "mountPath": _TLS, "readOnly": True},)
-
-
 def _volumes(identity: Identity, spec: ClusterSpec, settings: BackupSettings, store: StoreSpec) -> Iterator[Json]:
     yield work_volume(settings.storage_class_name, _WORK_VOLUME_FACTOR * tuning(spec).quota)
-    if spec.tls.client is not ClientTLS.OFF:
-        yield {"name": "tls", "secret": {"secretName": identity.operator_secret, "defaultMode": 0o440}}
+    yield from tls_volumes(identity, spec)
     yield from store_volumes(store)

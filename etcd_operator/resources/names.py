@@ -47,6 +47,11 @@ class Identity:
         return self.name
 
     @property
+    def stream_pod(self) -> str:
+        """The Pod that uploads the change stream."""
+        return f"{self.name}-stream"
+
+    @property
     def restore_pod(self) -> str:
         """The Pod that finds the backup for a new cluster."""
         return f"{self.name}-restore"

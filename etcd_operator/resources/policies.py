@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_operator.resources.backup_job import BACKUP_OF
+from etcd_operator.resources.client_pod import BACKUP_OF
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import CLIENT_PORT, METRICS_PORT, PEER_PORT
 from etcd_operator.resources.ownership import CLUSTER_UID, MEMBER, cluster_labels, metadata
@@ -36,8 +36,10 @@ def policy_names(identity: Identity) -> tuple[str, str, str]:
     return f"{identity.name}.members", f"{identity.name}.backups", f"{identity.name}.restores"
 
 
-def network_policies(identity: Identity, settings: PolicySettings, operator_namespace: str) -> dict[str, Json]:
-    """Return the policies by name, exactly as the API server stores them."""
+def network_policies(
+    identity: Identity, settings: PolicySettings, operator_namespace: str, *, streams: bool = False
+) -> dict[str, Json]:
+    """Return the policies by name, exactly as the API server stores them. `streams` is whether a change stream runs."""
     members, restores = ({"podSelector": _with_label(identity, label)} for label in (MEMBER, RESTORES))
     backups = {"podSelector": {"matchLabels": {BACKUP_OF: identity.uid}}}
     operator = {
@@ -50,10 +52,11 @@ def network_policies(identity: Identity, settings: PolicySettings, operator_name
         _rule("from", (operator, members), PEER_PORT),
         _rule("from", (operator, *settings.metrics), METRICS_PORT),
     ]
+    reports = {"ingress": [_rule("from", (operator,), PROGRESS_PORT)]}
     specs = (
         {**members, "ingress": ingress, "egress": [_rule("to", (members,), PEER_PORT), _DNS, _OPENSHIFT_DNS]},
-        {**backups, "egress": [_ANYWHERE]},
-        {**restores, "ingress": [_rule("from", (operator,), PROGRESS_PORT)], "egress": [_ANYWHERE]},
+        {**backups, **(reports if streams else {}), "egress": [_ANYWHERE]},
+        {**restores, **reports, "egress": [_ANYWHERE]},
     )
     return {
         name: {

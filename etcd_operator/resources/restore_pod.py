@@ -37,6 +37,7 @@ from etcd_operator.startcheck.publish import RESTORED_PREFIX
 if TYPE_CHECKING:
     from etcd_operator.api.backup import StoreSpec
     from etcd_operator.api.cluster import ClusterSpec, Json, RestoreSettings
+    from etcd_operator.api.stream import RestoreTarget
     from etcd_operator.record import Restore, SourceVolume
     from etcd_operator.resources.names import Identity
     from etcd_operator.resources.pod import OperatorImage
@@ -81,11 +82,15 @@ def find_pod(
     identity: Identity,
     spec: ClusterSpec,
     path: str,
+    settings: RestoreSettings,
     store: StoreSpec,
     agent: OperatorImage,
 ) -> Json:
-    """Return the Pod that finds the backup at `path`, or the newest one below it."""
-    find = agent_container(FIND, ["describe", path], store, agent, resources=_resources(spec))
+    """Return the Pod that finds the backup at `path` or the newest one below it, and the revision of the target."""
+    # Only the change stream needs the private key this early. With `ifMissing: StartEmpty`, it may not exist yet.
+    key, mounts, volumes = _private_key(settings.identity_secret_name if settings.target else None)
+    arguments = ("describe", path, *_target(settings.target), *key)
+    find = agent_container(FIND, arguments, store, agent, resources=_resources(spec), mounts=mounts)
     pod = {
         **agent_pod(spec.pod, store, agent.pull_secrets),
         "nodeSelector": spec.pod.node_selector,
@@ -93,7 +98,7 @@ def find_pod(
         # Kubernetes uses the first toleration that matches.
         "tolerations": [*LOST_NODE, *spec.pod.tolerations],
         "containers": [find],
-        "volumes": list(store_volumes(store)),
+        "volumes": [*store_volumes(store), *volumes],
     }
     return pod_body(identity, spec, identity.restore_pod, pod)
 
@@ -108,21 +113,33 @@ def restore_pod(
     agent: OperatorImage,
 ) -> Json:
     """Return the Pod that restores `member`, the first of the cluster, from a backup."""
-    secret = settings.identity_secret_name
+    key, mounts, volumes = _private_key(settings.identity_secret_name)
     fetch = ["fetch", restore.path, _SNAPSHOT, "--force", "--timeout=24h", f"--progress-port={PROGRESS_PORT}"]
-    mounts: list[Json] = [_MOUNT, VOLUME_MOUNT]
     if settings.skip_hash_check:
         fetch.append("--skip-hash-check")
-    if secret is not None:
-        fetch.append(f"--identity={IDENTITY_FILE}")
-        mounts.append({"name": "identity", "mountPath": _IDENTITY, "readOnly": True})
-    download = agent_container(FETCH, fetch, store, agent, resources=_resources(spec), mounts=mounts)
-    volumes = [
-        work_volume(settings.storage_class_name, _work_bytes(restore)),
-        *store_volumes(store),
-        *([{"name": "identity", "secret": {"secretName": secret, "defaultMode": 0o440}}] if secret else []),
-    ]
+    if restore.target is not None:
+        fetch.append(f"--to-revision={restore.revision}")
+    mounts = [_MOUNT, VOLUME_MOUNT, *mounts]
+    download = agent_container(FETCH, [*fetch, *key], store, agent, resources=_resources(spec), mounts=mounts)
+    volumes = [work_volume(settings.storage_class_name, _work_bytes(restore, spec)), *store_volumes(store), *volumes]
     return _restoring(identity, spec, member, restore, store, agent, [_after_cleanup(download)], volumes)
+
+
+def _target(target: RestoreTarget | None) -> tuple[str, ...]:
+    if target is None:
+        return ()
+    if target.time is not None:
+        return (f"--to-time={target}",)
+    return ("--to-latest" if target.revision is None else f"--to-revision={target.revision}",)
+
+
+def _private_key(secret: str | None) -> tuple[list[str], list[Json], list[Json]]:
+    """Return the arguments, mounts and volumes with which the agent decrypts."""
+    if secret is None:
+        return [], [], []
+    mount = {"name": "identity", "mountPath": _IDENTITY, "readOnly": True}
+    volume = {"name": "identity", "secret": {"secretName": secret, "defaultMode": 0o440}}
+    return [f"--identity={IDENTITY_FILE}"], [mount], [volume]
 
 
 def replay_pod(
@@ -155,13 +172,16 @@ def replay_pod(
     save = agent_container(
         FETCH, ["save-copy", _WORK, _SNAPSHOT, "--timeout=24h"], None, agent, resources=resources, mounts=[_MOUNT]
     )
-    volumes = [work_volume(settings.storage_class_name, _work_bytes(restore)), source_volume(source.claim)]
+    volumes = [work_volume(settings.storage_class_name, _work_bytes(restore, spec)), source_volume(source.claim)]
     return _restoring(identity, spec, member, restore, None, agent, [_after_cleanup(copy), replay, save], volumes)
 
 
-def _work_bytes(restore: Restore) -> int:
+def _work_bytes(restore: Restore, spec: ClusterSpec) -> int:
     """A volume's database grows while its log is replayed, and is then there a second time as a snapshot."""
-    return restore.size + restore.size // 10 if restore.volume is None else 3 * restore.volume.size
+    if restore.volume is not None:
+        return 3 * restore.volume.size
+    result = 0 if restore.target is None else min(restore.target.size, tuning(spec).quota)
+    return (restore.size + result) * 11 // 10
 
 
 def source_volume(claim: str) -> Json:
@@ -180,7 +200,8 @@ def _restoring(
     volumes: list[Json],
 ) -> Json:
     """Return the Pod that restores the snapshot which the containers `before` have written to `volumes[0]`."""
-    full = restore.size * 10 >= tuning(spec).quota * 9
+    size = restore.size if restore.target is None else restore.target.size
+    full = size * 10 >= tuning(spec).quota * 9
     place = placement(identity, spec, ())
     pod = {
         **agent_pod(spec.pod, store, (*spec.image.pull_secrets, *agent.pull_secrets)),
@@ -192,7 +213,7 @@ def _restoring(
             # A database that has almost reached its quota must shrink before etcd accepts large writes again.
             *([_etcdutl(DEFRAGMENT, spec, ("defrag", f"--data-dir={_RESTORED}"))] if full else []),
         ],
-        "containers": [with_work_space(_publish(spec, member, agent), volumes[0], _work_bytes(restore))],
+        "containers": [with_work_space(_publish(spec, member, agent), volumes[0], _work_bytes(restore, spec))],
         "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": member}}, *volumes],
     }
     return pod_body(identity, spec, member, pod)

@@ -91,6 +91,19 @@ class Metrics:
         self.restore_seconds = gauge(
             "backup_restore_seconds", "How long the last successful restore test took, download included"
         )
+        self.stream_state = gauge("stream_state", "1 for the reason of the condition ContinuousBackupHealthy", "reason")
+        self.stream_protected = gauge(
+            "stream_protected_timestamp_seconds", "The newest moment that a restore from the change stream can reach"
+        )
+        self.stream_start = gauge(
+            "stream_window_start_timestamp_seconds", "Since when the change stream can be restored without a gap"
+        )
+        self.stream_gap = gauge("stream_last_gap_timestamp_seconds", "When the last gap in the change stream ended")
+        self.stream_tested = gauge(
+            "stream_tested_timestamp_seconds",
+            "When the change stream last passed a restore test; before the first test, when its window began",
+        )
+        self.stream_spooled = gauge("stream_spooled_bytes", "The changes that wait for their upload")
 
     def _define_operator(self) -> None:
         self.leader = self._define(Gauge, "leader", "1 while this replica holds the Lease")

@@ -14,6 +14,7 @@ from etcd_operator.plan.facts.rollback import what_happened
 from etcd_operator.resources.data_state import BY_HASH, state_in
 from etcd_operator.status.backups import backup_health
 from etcd_operator.status.health import is_hibernated, member_phase, members
+from etcd_operator.status.stream import stream_health
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from etcd_operator.status.health import Health
 
 TRUE, FALSE, UNKNOWN = "True", "False", "Unknown"
+_STATUS = {None: UNKNOWN, True: TRUE, False: FALSE}
 NOT_BOOTSTRAPPED = "the cluster has not bootstrapped yet"
 NO_MEMBER_RESPONDS = "no member responds to the operator"
 HIBERNATED = "spec.replicas is 0: no member runs, and every volume is kept"
@@ -49,6 +51,7 @@ def conditions(observed: Observation, plan: Plan, state: Health, blocked: tuple[
         _node_loss_recovery(observed),
         _backup_healthy(observed),
         _rolled_back(observed, plan),
+        *_stream_healthy(observed, plan),
     )
     return [_condition(finding, old.get(finding.type, {}), observed) for finding in findings]
 
@@ -216,8 +219,13 @@ def _blocked(observed: Observation, blocked: tuple[Blocker, ...]) -> _Finding:
 
 def _backup_healthy(observed: Observation) -> _Finding:
     found = backup_health(observed)
-    status = {None: UNKNOWN, True: TRUE, False: FALSE}[found.healthy]
-    return _Finding(ConditionType.BACKUP_HEALTHY, status, found.reason, found.message)
+    return _Finding(ConditionType.BACKUP_HEALTHY, _STATUS[found.healthy], found.reason, found.message)
+
+
+def _stream_healthy(observed: Observation, plan: Plan) -> tuple[_Finding, ...]:
+    if (found := stream_health(observed, plan.record)) is None:
+        return ()
+    return (_Finding(ConditionType.CONTINUOUS_BACKUP_HEALTHY, _STATUS[found.healthy], found.reason, found.message),)
 
 
 def _rolled_back(observed: Observation, plan: Plan) -> _Finding:

@@ -28,6 +28,7 @@ from etcd_operator.status.health import health, is_hibernated, member_phase, mem
 from etcd_operator.status.last_known import of_all, of_member
 from etcd_operator.status.network import policies_status
 from etcd_operator.status.recovery import recovery
+from etcd_operator.status.stream import stream_status
 from etcd_operator.status.users import auth_status
 from etcd_operator.status.warnings import warnings
 
@@ -79,7 +80,7 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "defaultedSettings": _defaulted_settings(observed, record),
         "warnings": [{"reason": str(each.reason), "message": each.message} for each in warnings(observed)] or None,
         "certificates": certificates(observed) or None,
-        "backup": backup_health(observed).to_json() or None,
+        "backup": _backup(observed) or None,
         "auth": auth_status(observed, plan.auth or cluster.auth),
         "networkPolicies": policies_status(observed),
         "lastKnownRevision": of_all(memory, cluster.status) if shows_revision else None,
@@ -90,6 +91,11 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "conditions": conditions(observed, plan, state, blocked),
     }
     return {key: value for key, value in status.items() if value is not None}
+
+
+def _backup(observed: Observation) -> Json:
+    stream = stream_status(observed)
+    return backup_health(observed).to_json() | ({} if stream is None else {"continuous": stream})
 
 
 def _with_last_revision(entry: Json, saved: Json, memory: LastKnownState) -> Json:

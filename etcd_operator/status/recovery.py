@@ -16,6 +16,7 @@ from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.facts.in_place import earlier_claims, earlier_cluster_id
 from etcd_operator.plan.facts.rollback import accept_command, candidates, what_happened
+from etcd_operator.plan.facts.stream import streamed_revision
 from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState, state_in
 from etcd_operator.status.last_known import of_all, of_member
 
@@ -84,7 +85,8 @@ def _without_quorum(observed: Observation, cluster_id: str, memory: LastKnownSta
     comment = "" if left - unusable else f"\n    # claimName: {' or '.join(sorted(left))}"
     fields = {"fromVolumes": _from_volumes(observed, cluster_id, comment)} if left else {}
     way, from_backup = _backup_way(observed, cluster_id)
-    return {"plan": _text(lines, [*ways, way]), **fields, **from_backup}
+    streamed, from_stream = _stream_way(observed, cluster_id, highest, volumes=_best_volume(observed, good, memory))
+    return {"plan": _text(lines, [*ways, *streamed, way]), **fields, **from_stream, **from_backup}
 
 
 def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
@@ -99,6 +101,9 @@ def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
         )
         comment = f"  # {' or '.join(newer)}, if it is newer"
         fields["fromVolumes"] = _from_volumes(observed, cluster_id, comment)
+    if (streamed_revision(observed, cluster.record.epoch) or 0) > rollback.found:
+        streamed, from_stream = _stream_way(observed, cluster_id, rollback.expected)
+        ways, fields = [*ways, *streamed], fields | from_stream
     way, from_backup = _backup_way(observed, cluster_id)
     ways += [
         way,
@@ -107,6 +112,35 @@ def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
     seen = f"Before the rollback, {rollback.member} had reported revision {rollback.expected}."
     lines = [f"{what_happened(cluster, rollback)}.", seen]
     return {"plan": _text(lines, ways), **fields, **from_backup}
+
+
+def _stream_way(
+    observed: Observation, cluster_id: str, highest: int | None, *, volumes: int | None = None
+) -> tuple[list[str], Json]:
+    """Compare the change stream with the `highest` revision seen, and with that of the best surviving volume."""
+    cluster, settings = observed.cluster, observed.cluster.spec.backup
+    revision = streamed_revision(observed, cluster.record.epoch)
+    if revision is None or settings is None:
+        return [], {}
+    way = f"Restore the change stream up to revision {revision} (status.recovery.fromStream)."
+    if highest is not None and highest > revision:
+        way += f" Data loss: at least {highest - revision} revisions."
+    else:
+        way += " Data loss: possibly the writes of the last seconds."
+    if volumes is not None:
+        verdict = "the stream may be newer" if revision > volumes else "it has everything that the stream has"
+        way += f" The best volume was last seen with revision {volumes}, so {verdict}."
+    where = (
+        f'storeName: "{settings.store_name}"\n      path: {cluster.namespace}/{cluster.meta.name}/{cluster.meta.uid}'
+    )
+    source = f"backup:\n    target:\n      {where}\n      revision: {revision}\n    {_identity(observed)}"
+    return [way], {"fromStream": _manifest(observed, cluster_id, "stream", source)}
+
+
+def _best_volume(observed: Observation, members: list[str], memory: LastKnownState) -> int | None:
+    saved = {each["name"]: each for each in observed.cluster.status.get("members", ())}
+    known = (of_member(memory, name, saved.get(name, {})) for name in members)
+    return max((each["revision"] for each in known if each is not None), default=None)
 
 
 def _backup_way(observed: Observation, cluster_id: str) -> tuple[str, Json]:
@@ -188,11 +222,14 @@ def _from_volumes(observed: Observation, cluster_id: str, comment: str = "") -> 
     return _manifest(observed, cluster_id, "volumes", f'volumes:\n    clusterID: "{cluster_id}"{comment}')
 
 
-def _from_backup(observed: Observation, cluster_id: str, backup: Backup) -> str:
+def _identity(observed: Observation) -> str:
     bootstrap = observed.cluster.spec.bootstrap.restore
     secret = None if bootstrap is None else bootstrap.identity_secret_name
-    identity = f'identitySecretName: "{secret}"' if secret else "# identitySecretName: backup-key  # if it is encrypted"
-    source = f'backup:\n    storeName: "{backup.store_name}"\n    path: {backup.path}\n    {identity}'
+    return f'identitySecretName: "{secret}"' if secret else "# identitySecretName: backup-key  # if it is encrypted"
+
+
+def _from_backup(observed: Observation, cluster_id: str, backup: Backup) -> str:
+    source = f'backup:\n    storeName: "{backup.store_name}"\n    path: {backup.path}\n    {_identity(observed)}'
     return _manifest(observed, cluster_id, "backup", source)
 
 

@@ -19,6 +19,7 @@ from etcd_operator.status.capacity import almost_full, low_memory, small_volume
 from etcd_operator.status.certificates import certificate_warnings
 from etcd_operator.status.health import members
 from etcd_operator.status.maintenance import fragmented, uncompared
+from etcd_operator.status.stream import running_source
 from etcd_operator.status.users import auth_warnings
 from etcd_operator.status.versions import known_defect
 
@@ -47,6 +48,7 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         WarningReason.HASHES_NOT_COMPARED: uncompared(observed),
         WarningReason.UNEVEN_SPREAD: _spread_warning(observed),
         WarningReason.RESTORE_IGNORED: _ignored_restore(observed),
+        WarningReason.SOURCE_STILL_RUNS: running_source(observed),
         WarningReason.CLIENT_USER_MISSING: _missing_user(observed),
         WarningReason.OLD_MEMBERS_MAY_RUN: _old_members(observed),
         WarningReason.UNUSED_VOLUMES: _unused_volumes(observed),
@@ -63,7 +65,7 @@ def _ignored_restore(observed: Observation) -> str | None:
     wanted, record = observed.cluster.spec.bootstrap.restore, observed.cluster.record
     if wanted is None or not record.accepts_clients or record.former_clusters:
         return None
-    path = wanted.path or f"{observed.cluster.namespace}/{observed.cluster.meta.name}"
+    path = wanted.path_in_store(observed.cluster.namespace, observed.cluster.meta.name)
     way = "To restore that backup and lose all later writes, apply an EtcdRestore"
     if record.restore is None:
         was_missing = wanted.path is None or record.no_backup_at == f"{wanted.store_name}/{path}"
@@ -71,7 +73,9 @@ def _ignored_restore(observed: Observation) -> str | None:
             return None
         return f"bootstrap.restore has no effect, because the cluster has started without a backup. {way}"
     if path == record.restore.requested_path:
-        return None
+        if str(wanted.target or "") == ("" if record.restore.target is None else record.restore.target.requested):
+            return None
+        return f"bootstrap.restore.target was changed after the cluster had started, and has no effect. {way}"
     return f"the cluster has started from {record.restore.path}, not from {path}. {way}"
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import API_VERSION
-from kubectl_etcd import clusters, operator_state
+from kubectl_etcd import clusters, operator_state, streams
 from kubectl_etcd import health as healths
 from kubectl_etcd.clusters import name_of, namespace_of
 from kubectl_etcd.errors import PluginError
@@ -120,7 +120,11 @@ def show(kube: Kube, name: str, output: str | None) -> None:
             "revisions": revisions_lost(health, newest),
         }
         items = [{"name": name_of(each), "usable": each in good, **each["status"]} for each in backups]
-        document({"items": items, "wouldLose": at_risk, "backupHealthy": verdict or None}, output)
+        stream = {
+            "continuous": streams.status_of(health) or None,
+            "continuousBackupHealthy": clusters.condition(health.cluster, streams.CONDITION) or None,
+        }
+        document({"items": items, "wouldLose": at_risk, "backupHealthy": verdict or None, **stream}, output)
         return
     if backups:
         header = ("BACKUP", "TAKEN", "AGE", "PHASE", "TESTED", "REVISION", "SIZE", "NOTE")
@@ -137,6 +141,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
         say(Styled(verdict["reason"], WARN), f": {verdict['message']}")
     if following := health.status.get("backup", {}).get("next"):
         say(f"The next backup is scheduled for {following}.")
+    streams.show(kube, health)
 
 
 def _row(cluster: Json, backup: Json, now: datetime, *, usable: bool) -> tuple[Part, ...]:

@@ -9,6 +9,7 @@ import click
 from kubectl_etcd import options
 from kubectl_etcd.options import Command, connect
 
+_SOURCES = "--from-backup, --before, --from-volumes, --undo, --to-time, --to-revision or --to-latest"
 _NEWEST = "(newest)"
 """The value of --from-backup alone. No EtcdBackup can have this name."""
 
@@ -53,6 +54,9 @@ def backup(
     metavar="TIME",
     help="Restore the newest backup taken before this time, such as 2026-12-17T14:00Z or 2h.",
 )
+@click.option("--to-time", metavar="TIME", help='A moment of the change stream, such as "2026-12-17 14:02 CET" or 10m.')
+@click.option("--to-revision", type=click.IntRange(min=1), help="The change stream up to and including this revision.")
+@click.option("--to-latest", is_flag=True, help="The latest write in the change stream.")
 @click.option("--from-volumes", is_flag=True, help="Restore from the volumes that survived a loss of quorum.")
 @click.option("--undo", is_flag=True, help="Go back to the volumes from before the last restore.")
 @click.option("--dry-run", is_flag=True, help="Change nothing. With -o yaml, print the EtcdRestore.")
@@ -78,8 +82,9 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
     """
     source_flag = _source_flag(flags)
     kube = connect()
+    from etcd_operator.api.stream import RestoreTarget
     from kubectl_etcd import health as healths
-    from kubectl_etcd import restore, restore_sources, terminal
+    from kubectl_etcd import moments, restore, restore_sources, terminal
 
     health = healths.read(kube, name)
     health.warn()
@@ -87,7 +92,10 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
         restore.show_options(kube, health, output)
         return
     restore.check_none_runs(kube, health.cluster)
-    if source_flag == "backup":
+    if source_flag == "stream":
+        time = None if flags["to_time"] is None else moments.moment(flags["to_time"], kube.now())
+        source = restore_sources.from_stream(kube, health, RestoreTarget(time, flags["to_revision"]))
+    elif source_flag == "backup":
         wanted = None if flags["from_backup"] == _NEWEST else flags["from_backup"]
         source = restore_sources.from_backup(kube, health, wanted, before=flags["before"], store=flags["store"])
     else:
@@ -111,21 +119,22 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
 
 
 def _source_flag(flags: dict[str, Any]) -> str | None:
-    """Return "backup", "volumes", or None without a source. Raises UsageError if flags contradict each other."""
+    """Return "backup", "stream", "volumes", or None without a source. Raises UsageError if flags conflict."""
     if "" in (flags["from_backup"], flags["before"]):
         raise click.UsageError("--from-backup or --before has an empty value: is a variable unset?")
     options.check_values(*flags["stopped_node"], flags["claim"], flags["store"], flags["identity_secret"])
     backup = bool(flags["from_backup"] or flags["before"])
-    sources = backup + flags["from_volumes"] + flags["undo"]
+    stream = (flags["to_time"] is not None) + bool(flags["to_revision"]) + flags["to_latest"]
+    sources = stream + backup + flags["from_volumes"] + flags["undo"]
     if sources > 1 or (flags["before"] and flags["from_backup"] not in {None, _NEWEST}):
-        raise click.UsageError("choose one source: --from-backup, --before, --from-volumes or --undo")
-    if not backup and (flags["store"] or flags["identity_secret"] or flags["skip_hash_check"]):
+        raise click.UsageError(f"choose one source: {_SOURCES}")
+    if not backup and (flags["store"] or (flags["identity_secret"] and not stream) or flags["skip_hash_check"]):
         raise click.UsageError("--store, --identity-secret and --skip-hash-check need --from-backup or --before")
-    if flags["claim"] and (backup or not sources):
+    if flags["claim"] and (backup or stream or not sources):
         raise click.UsageError("--claim needs --from-volumes or --undo")
     if not sources and (flags["yes"] or flags["dry_run"]):
-        raise click.UsageError("name a source: --from-backup, --before, --from-volumes or --undo")
-    return "backup" if backup else "volumes" if sources else None
+        raise click.UsageError(f"name a source: {_SOURCES}")
+    return "stream" if stream else "backup" if backup else "volumes" if sources else None
 
 
 def _given(**fields: object) -> dict[str, object]:

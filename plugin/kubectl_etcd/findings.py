@@ -35,6 +35,7 @@ _COMMANDS = {
     **dict.fromkeys(("Unschedulable", "ImageUnavailable", "ContainerConfigError", "InjectedContainer"), _POD),
     **dict.fromkeys(("NodeUnavailable", "UnevenSpread", "MembersMayRun", "OldMembersMayRun"), ("get nodes",)),
     **dict.fromkeys(("BackupNotFound", "BackupRejected", "BackupsLost", "BackupsMissed", "EarlierBackups"), _BACKUPS),
+    "TargetUnreachable": _BACKUPS,
     **dict.fromkeys(("VersionRejected", "VolumeReplacementRequired", "InvalidWindow"), _EDIT),
     **dict.fromkeys(("MemoryLimitTooLow", "VolumeTooSmall", "KnownDefect", "PermissionsBypassable"), _EDIT),
 }
@@ -123,3 +124,6 @@ def _of_backups(health: Health) -> Iterator[Finding]:
     backups = condition(health.cluster, "BackupHealthy")
     if backups.get("status") == "False" and backups["reason"] != "NotConfigured":
         yield Finding(backups["reason"], backups["message"], urgent=False, commands=_BACKUPS)
+    stream = condition(health.cluster, "ContinuousBackupHealthy")
+    if stream and stream["status"] != "True" and stream["reason"] != "Hibernated" and health.phase != "Creating":
+        yield Finding("ChangeStream", f"{stream['reason']}: {stream['message']}", urgent=False, commands=_BACKUPS)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api import API_VERSION
 from etcd_operator.api.restore import FINAL_PHASES
+from etcd_operator.api.stream import RestoreTarget
 from kubectl_etcd import clusters, restore_sources
 from kubectl_etcd.clusters import name_of, namespace_of
 from kubectl_etcd.errors import ApiError, NotFoundError, PluginError, nearest
@@ -34,6 +35,8 @@ def show_options(kube: Kube, health: Health, output: str | None) -> None:
         "--from-backup": lambda: restore_sources.from_backup(kube, health, None, before=None, store=None),
         "--undo": lambda: restore_sources.undo(kube, health, None),
     }
+    if "continuous" in health.cluster["spec"].get("backup", {}):
+        ways = {"--to-latest": lambda: restore_sources.from_stream(kube, health, RestoreTarget()), **ways}
     options = [_option(kube, health, flag, way) for flag, way in ways.items()]
     plan = health.status.get("recovery", {}).get("plan", "")
     if output:
@@ -110,7 +113,7 @@ def manifest(kube: Kube, health: Health, source: Source, *, settings: Json, of_b
 
 def _with_key(kube: Kube, cluster: Json, backup: Json) -> Json:
     """Check the store, and add the private key with which the cluster was first restored."""
-    namespace, name = namespace_of(cluster), backup["storeName"]
+    namespace, name = namespace_of(cluster), backup.get("target", backup)["storeName"]
     store = attempt(lambda: kube.get("etcdbackupstores", namespace, name))
     if isinstance(store, NotFoundError):
         hint = nearest(name, map(name_of, kube.list("etcdbackupstores", namespace)))

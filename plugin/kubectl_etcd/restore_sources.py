@@ -10,7 +10,7 @@ from etcd_operator.etcd.quorum import quorum
 from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState, state_in
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
 from etcd_operator.resources.quantity import whole_number
-from kubectl_etcd import backups, clusters
+from kubectl_etcd import backups, clusters, streams
 from kubectl_etcd.clusters import label, name_of
 from kubectl_etcd.errors import PluginError, nearest
 from kubectl_etcd.moments import moment
@@ -18,6 +18,7 @@ from kubectl_etcd.terminal import warn
 from kubectl_etcd.units import seconds_of
 
 if TYPE_CHECKING:
+    from etcd_operator.api.stream import RestoreTarget
     from kubectl_etcd.health import Health
     from kubectl_etcd.kube import Json, Kube
 
@@ -92,6 +93,23 @@ def _of_backup(kube: Kube, health: Health, backup: Json, store: str | None) -> S
         description=f"the backup {name_of(backup)} ({status.get('size', 'size unknown')}, {tested})",
         lost=backups.loss(health, backup, kube.now()),
         seconds=max(_estimate(_BACKUP_SECONDS, whole_number(status.get("size", "0"))), _BACKUP_SECONDS + measured),
+    )
+
+
+def from_stream(kube: Kube, health: Health, target: RestoreTarget) -> Source:
+    """Return the source for a moment of the cluster's own change stream. Raises PluginError."""
+    cluster, now = health.cluster, kube.now()
+    streams.check_target(health, target, now)
+    if "backup" not in cluster["spec"]:
+        raise PluginError(f"{health.name} has no spec.backup, so the store of its change stream is unknown")
+    path = f"{clusters.namespace_of(cluster)}/{health.name}/{cluster['metadata']['uid']}"
+    until = (
+        {"time": str(target)} if target.time else {"revision": target.revision} if target.revision else {"latest": True}
+    )
+    spec = {"backup": {"target": {"storeName": cluster["spec"]["backup"]["storeName"], "path": path, **until}}}
+    description = f"the change stream up to {target}, with the users and roles of the backup before it"
+    return Source(
+        "from-stream", spec, description, streams.loss(health, target, now), _estimate(_BACKUP_SECONDS, _size(health))
     )
 
 

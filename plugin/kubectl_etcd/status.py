@@ -10,7 +10,7 @@ from etcd_operator.etcd.quorum import quorum
 from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, defects_of, running_version
 from etcd_operator.resources.ownership import CLUSTER_UID
 from etcd_operator.resources.quantity import rounded
-from kubectl_etcd import clusters
+from kubectl_etcd import clusters, streams
 from kubectl_etcd import health as healths
 from kubectl_etcd.errors import ApiError
 from kubectl_etcd.findings import findings
@@ -200,7 +200,13 @@ def _backup(health: Health, now: datetime) -> Part:
     tested = (
         f"last tested backup {age(saved['lastTested']['time'], now)} ago" if "lastTested" in saved else "none tested"
     )
-    return f"{age(saved['last']['time'], now)} ago, {tested}"
+    text, stream = (
+        f"{age(saved['last']['time'], now)} ago, {tested}",
+        clusters.condition(health.cluster, streams.CONDITION),
+    )
+    if stream.get("status") == "True":
+        return f"{text}; the change stream is up to date"
+    return Styled(f"{text}; change stream: {stream['reason']}", WARN) if stream else text
 
 
 def _member_row(member: Member) -> tuple[Part, ...]:

@@ -5,6 +5,22 @@ from tests.mutants.mutation import mutations
 ALL = (
     *mutations(
         "plan/facts/in_place.py",
+        ("a time in the future never stops a cluster", "target.time > request.created + _CLOCKS_DIFFER", "False"),
+        ("a revision in the future never stops a cluster", "elif is_own and ", "elif False and "),
+    ),
+    *mutations(
+        "plan/facts/restore.py",
+        ("a volume that is older than the stream isn't chosen", "snapshot.revision < streamed:", "False:"),
+        ("a backup isn't restored instead of a target", "if settings.target and not found.target", "if False"),
+    ),
+    *mutations(
+        "resources/restore_pod.py", ("a restore applies the stream", "if restore.target is not None:", "if False:")
+    ),
+    *mutations(
+        "plan/rules/stream.py", ("the stream stops in an emergency", " and hold(each, Operation.STREAM) is None", "")
+    ),
+    *mutations(
+        "plan/facts/in_place.py",
         ("only the cluster with the named ID is replaced", "spec.cluster_id == record.cluster_id and ", ""),
         ("a quorum that serves isn't restored from its own volumes", " and not is_needless(state, spec)", ""),
         ("only the newest kept volumes start a restore", "max(ages)", "min(ages)"),
@@ -41,7 +57,7 @@ ALL = (
             " or fence_blocker(self.state, request):",
             ":",
         ),
-        ("the records are swapped only after the fence", "if plan := fence(self.state, request):", "if plan := None:"),
+        ("the records are swapped only after the fence", " or fence(self.state, request):", ":"),
         (
             "the records are swapped only with verified data",
             "if plan.record != self.new or not is_prepared(self.new):",

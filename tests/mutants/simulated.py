@@ -226,8 +226,8 @@ FAULTS = (
     Fault(
         "a restore in place doesn't wait for a majority that is cut off",
         "plan/in_place/phases.py",
-        "if plan := fence(self.state, request):",
-        "if plan := None:",
+        " or fence(self.state, request):",
+        ":",
         "a restore in place waits while two nodes are cut off",
         "I5: 2 clusters have a leader",
     ),

@@ -123,7 +123,8 @@ def succeeds(world: World, call: Call) -> bool:
 
 
 def _writes_safely(world: World, call: Call, *, late: bool) -> None:
-    match call.verb, call.kind:
+    # streams.py has the rules for the stream's Pod.
+    match call.verb, None if call.name == f"{NAME}-stream" else call.kind:
         case Verb.CREATE, Kind.POD:
             _starts_safely(world, call, late=late)
         case Verb.CREATE, Kind.CLAIM:

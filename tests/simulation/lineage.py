@@ -93,7 +93,9 @@ def followed(world: World) -> Lineage:
 def _completed(world: World, lineage: Lineage) -> Lineage:
     earlier = {**lineage.earlier, lineage.cluster_id: owed(world)} if lineage.cluster_id else lineage.earlier
     spec = lineage.asked[lineage.running]
-    if spec.source.volumes is None:
+    if spec.source.target is not None:
+        inherited = frozenset(world.nodes.store.moment.keys)
+    elif spec.source.volumes is None:
         inherited = frozenset(world.nodes.store.latest or ())
     else:
         inherited = earlier[hex_id(spec.source.volumes.cluster_id)] & _surviving(world, spec)

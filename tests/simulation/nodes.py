@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.times import timestamp
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.secret import MINIMUM_REVISION
-from tests.simulation import pod_status, restore_pods
+from tests.simulation import pod_status, restore_pods, streamer
 from tests.simulation.controllers import claim_of, claims_of
 from tests.simulation.kubelet import Kubelet, Sandbox
 from tests.simulation.kubernetes import secret_data
@@ -155,6 +155,8 @@ class Nodes:
             elif self.power.get(pod["spec"]["nodeName"]) is Power.ON:
                 if restores(pod):
                     self._restore(pod)
+                elif streamer.streams(pod):
+                    self._stream(pod)
                 else:
                     self._end(pod) if "deletionTimestamp" in pod["metadata"] else self._run(pod)
         self._end_orphans()
@@ -191,6 +193,16 @@ class Nodes:
             old = int(secret_data(self.server, about["namespace"], about["name"]).get(MINIMUM_REVISION, 0))
             status = restore_pods.ended(pod, self.etcd, self.store, uids, now=self.server.now, old=old)
             report(self.server, pod, status)
+
+    def _stream(self, pod: Json) -> None:
+        """Run the Pod of the change stream. Before it ends, it uploads the last writes."""
+        about = pod["metadata"]
+        if pod["status"]["phase"] == "Running":
+            streamer.upload(self, pod)
+        if "deletionTimestamp" in about:
+            self.server.remove(Kind.POD, about["namespace"], about["name"])
+        else:
+            report(self.server, pod, streamer.running())
 
     def _end_orphans(self) -> None:
         """End processes whose Pod is gone, on nodes whose kubelet can reach the API server."""

@@ -5,6 +5,7 @@ Each of them raises Violated. Most of them also compare the status with what is 
 
 from __future__ import annotations
 
+from itertools import filterfalse
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.cluster import ClusterSpec
@@ -23,6 +24,7 @@ from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import changed_settings, require
 from tests.simulation.kubernetes import secret_data
 from tests.simulation.scenario import NAME, NAMESPACE
+from tests.simulation.streamer import streams
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -92,7 +94,7 @@ def hibernated(*, claims: int | None = None) -> Callable[[World], None]:
 def _as_specified(world: World) -> None:
     """Require that all Pods and volumes match the current spec."""
     asked = ClusterSpec.parse((world.cluster or {})["spec"]).storage
-    for pod in world.server.list(Kind.POD):
+    for pod in filterfalse(streams, world.server.list(Kind.POD)):
         changed = changed_settings(world, pod)
         require(world, not changed, f"{pod['metadata']['name']} has an outdated {', '.join(changed)}")
     for member in world.members:
@@ -117,7 +119,11 @@ def replaced(count: int, *, members: int = 3, kept: int = 0) -> Callable[[World]
 def serves(world: World) -> None:
     """Require that all members serve, that clients reach them, and that the status reports it."""
     _conditions(world, Available="True", HasQuorum="True", Degraded="False")
-    ready = {pod["metadata"]["name"] for pod in world.server.list(Kind.POD) if _condition(pod, "Ready") == "True"}
+    ready = {
+        pod["metadata"]["name"]
+        for pod in world.server.list(Kind.POD)
+        if _condition(pod, "Ready") == "True" and not streams(pod)
+    }
     require(world, ready == set(world.members), f"ready members: {sorted(ready)}")
     clients_reach_ready_members(world)
     said = world.status["ready"]
@@ -409,7 +415,7 @@ def _require_selectors(world: World, budget_selector: dict[str, str]) -> None:
 def clients_reach_ready_members(world: World) -> None:
     """Require that clients reach every member that is ready, and that bootstrap is disabled for these members."""
     for pod in world.server.list(Kind.POD):
-        if _condition(pod, "Ready") == "True":
+        if _condition(pod, "Ready") == "True" and not streams(pod):
             name = pod["metadata"]["name"]
             require(world, SERVING in pod["metadata"]["labels"], f"clients do not reach {name}")
             text = secret_data(world.server, NAMESPACE, name)[INITIAL_CLUSTER]

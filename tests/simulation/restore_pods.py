@@ -17,6 +17,7 @@ from tests.simulation.controllers import FULL
 from tests.simulation.databases import Database
 from tests.simulation.pod_status import condition
 from tests.simulation.raft import DataDirectory, Put, cluster_id, initial_log, initial_members
+from tests.simulation.streamer import FOLDER, TIME, Timeline
 from tests.simulation.volumes import Mounted, initialised, with_wal
 
 if TYPE_CHECKING:
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 
 PATH = "shop/orders/an-earlier-uid/20261122-110000"
 LATEST_PATH = "shop/orders/this-uid/20261122-120000"
+BASE_PATH = f"{FOLDER}/base"
 _SIZE = 20480
 _TIME = "2026-11-22T11:00:00Z"
 
@@ -41,13 +43,16 @@ class _FailedError(Exception):
 class BackupStore:
     """A store with a backup of these `keys` and values, or None. It responds only while it is `available`.
 
-    The backup at LATEST_PATH has the keys `latest` of the cluster with the ID `latest_of`.
+    The backup at LATEST_PATH has the keys `latest` of the cluster with the ID `latest_of`. `stream` is the newest
+    timeline of the change stream, and `moment` what it had when a user chose the target of a restore.
     """
 
     keys: Keys | None = None
     available: bool = True
     latest: Keys | None = None
     latest_of: str = ""
+    stream: Timeline | None = None
+    moment: Timeline | None = None
 
 
 NO_BACKUP = BackupStore()
@@ -102,6 +107,8 @@ def _reports(
         alarms, flaw = etcd.alarms_in(source), etcd.databases.get(claims[1], Database()).flaw
     else:
         keys = _download(store, containers[FETCH][1], FETCH)
+        if containers[FETCH][1] == BASE_PATH:  # without a target, only the empty base is restored
+            keys = keys[: int(_flags(containers[FETCH]).get("to-revision", 1)) - 1]
     if claims[0] not in etcd.volumes:
         raise _FailedError(RESTORE, "LocalFailure", "the volume is gone")
     earlier = initialised(etcd.volumes[claims[0]])
@@ -121,7 +128,7 @@ def _flags(arguments: list[str]) -> dict[str, str]:
 
 
 def _download(store: BackupStore, path: str, container: str) -> Keys:
-    keys = store.latest if path == LATEST_PATH else store.keys
+    keys = store.moment.keys if path in {FOLDER, BASE_PATH} else store.latest if path == LATEST_PATH else store.keys
     if not store.available or keys is None:
         raise _FailedError(container, "NotFound" if store.available else "StoreUnavailable", "the store has no backup")
     return keys
@@ -135,6 +142,10 @@ def _found(store: BackupStore, path: str) -> Json:
         "data": {"file": "snapshot-1.db.zst"},
         "etcd": {"version": "3.6.18", "clusterID": store.latest_of if latest else ""},
     }
+    if path == FOLDER:
+        target = {"targetRevision": manifest["snapshot"]["revision"], "targetTime": TIME, "usersAsOf": _TIME}
+        manifest["snapshot"]["revision"], manifest["etcd"]["clusterID"] = 1, store.moment.cluster_id
+        return {"path": BASE_PATH, "state": "Verified", "manifest": manifest, **target}
     return {"path": path if latest else PATH, "state": "Verified", "manifest": manifest}
 
 

@@ -9,6 +9,7 @@ from etcd_operator.resources.kinds import Kind
 from tests.simulation.lineage import owed
 from tests.simulation.restore_pods import LATEST_PATH
 from tests.simulation.scenario import NAME, NAMESPACE, Event
+from tests.simulation.streamer import FOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,6 +32,12 @@ def first_id(world: World) -> str:
 def backup(_: World) -> Json:
     """Return the source that is the latest backup."""
     return {"backup": {"storeName": "prod", "path": LATEST_PATH}}
+
+
+def stream(world: World) -> Json:
+    """Return the source that is the newest write of the change stream."""
+    store = world.nodes.store = replace(world.nodes.store, moment=world.nodes.store.stream)
+    return {"backup": {"target": {"storeName": "prod", "path": FOLDER, "revision": 1 + len(store.moment.keys)}}}
 
 
 def volumes(world: World) -> Json:

@@ -18,6 +18,7 @@ from tests.simulation import (
     rollbacks,
     rollouts,
     rotations,
+    streams,
     users,
     volume_changes,
 )
@@ -55,6 +56,7 @@ ALL = (
     *rollouts.ALL,
     *rotations.ALL,
     *own_certificates.ALL,
+    *streams.ALL,
     *users.ALL,
     *volume_changes.ALL,
 )

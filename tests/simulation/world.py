@@ -35,6 +35,7 @@ from tests.simulation import (
     maintenance_invariants,
     restore_invariants,
     rollback_invariants,
+    streamer,
 )
 from tests.simulation.certificates import Handshakes
 from tests.simulation.changes import Change
@@ -347,6 +348,7 @@ class World:
             _steps=Calls(),
             history=_copy(self.operator.history),
             users=replace(self.operator.users),
+            stream=replace(self.operator.stream, ask=self._ask_streamer),
             _events=Calls(),
             memory=_memory(fate.lease) if fate.frozen else _copy(self.operator.memory),
         )
@@ -374,6 +376,9 @@ class World:
         if self._violated is not None:
             raise self._violated
         self.calls = tuple(wire.sent)
+
+    async def _ask_streamer(self, _: str) -> Json:
+        return streamer.answer(self.nodes)
 
     def _report_restores(self, kube: SimKube, recorder: Recorder) -> None:
         """Write the status of each EtcdRestore that hasn't ended.
@@ -478,6 +483,7 @@ class World:
             len(self.server.written_events),
             tuple(self.etcd.processes.values()),
             tuple(self.nodes.sandboxes.values()),
+            self.nodes.store,
             self.history,
             self.etcd.databases,
             self.etcd.alarms,

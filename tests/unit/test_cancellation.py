@@ -41,7 +41,7 @@ async def silent():
 @pytest.fixture
 async def calls(silent, monkeypatch):
     """Each kind of request that the operator sends, with a short timeout."""
-    monkeypatch.setattr(restore, "PROGRESS_PORT", silent)
+    monkeypatch.setattr("etcd_operator.observe.agent.PROGRESS_PORT", silent)
     monkeypatch.setattr(restore, "_PROGRESS_WITHIN", TIMEOUT)
     configuration = Configuration(host=f"http://{HOST}:{silent}")
     configuration.client_session_kwargs = {"trust_env": False}

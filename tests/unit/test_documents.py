@@ -35,6 +35,7 @@ def test_each_runbook_is_for_an_existing_reason() -> None:
     assert {runbook.stem for runbook in RUNBOOKS.glob("*.md")} == {
         "README",
         "Alerts",
+        "ChangeStream",
         "ClusterLost",
         *BlockReason,
         *WarningReason,

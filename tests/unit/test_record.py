@@ -22,6 +22,7 @@ from etcd_operator.record import (
     RestorePhase,
     Rollback,
     SourceVolume,
+    StreamPoint,
     VolumeCheck,
     read_record,
     record_status,
@@ -33,7 +34,22 @@ from tests.builders import NOW, a_spec
 
 LATER = NOW + timedelta(minutes=1)
 VOLUME = SourceVolume("a", term=2, index=3, size=4, majority=True)
-RESTORE = Restore("s", "r", "p", "t", 1, 2, 3, RestorePhase.JOINING, "u", ("c",), VOLUME, "ab", authentication=True)
+RESTORE = Restore(
+    "s",
+    "r",
+    "p",
+    "t",
+    1,
+    2,
+    3,
+    RestorePhase.JOINING,
+    "u",
+    ("c",),
+    VOLUME,
+    "ab",
+    authentication=True,
+    target=StreamPoint("revision 2", "t", 4, arriving=True),
+)
 MAINTENANCE = Maintenance(
     Round(RoundCause.REQUESTED, NOW, ("a",), Turn("a", "uid", 5, NOW, started=True), 7, LATER, "failed"),
     request="1",

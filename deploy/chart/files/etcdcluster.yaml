@@ -1152,6 +1152,30 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.all(k, k in ['last', 'hourly', 'daily', 'weekly', 'monthly'])
                           message: use last, hourly, daily, weekly or monthly
+                    continuous:
+                      description: |-
+                        Uploads every change within seconds, so that you can restore any moment instead of only the times
+                        of the backups. Write {} for the defaults.
+                      type: object
+                      properties:
+                        interval:
+                          description: How often changes are uploaded. If the whole cluster is lost, the writes of this time are lost.
+                          type: string
+                          default: 5s
+                          maxLength: 20
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([1-9]|[1-5][0-9]|60)s$|^1m$')
+                              message: use a time from 1s to 60s
+                        window:
+                          description: |-
+                            How far back every moment can be restored. The backups that this needs are kept, whatever the
+                            retention says.
+                          type: string
+                          default: 72h
+                          maxLength: 20
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[1-9][0-9]{0,3}h$')
+                              message: use whole hours, such as 72h for three days
                     dismissedClusters:
                       description: |-
                         The UIDs of earlier clusters that had the same name. A restore that doesn't specify a path
@@ -1205,10 +1229,61 @@ spec:
                   type: object
                   properties:
                     restore:
-                      description: Starts the cluster from a backup.
+                      description: |-
+                        Starts the cluster from a backup. If the source has a change stream and path doesn't name a single
+                        backup, the cluster starts with the stream's latest write.
                       type: object
-                      required: [storeName]
+                      x-kubernetes-validations:
+                        - rule: has(self.storeName) || has(self.target)
+                          message: "storeName: Required value"
+                        - rule: '!has(self.target) || !has(self.storeName) && !has(self.path)'
+                          message: with a target, move storeName and path into the target
                       properties:
+                        target:
+                          description: |-
+                            Restores a moment of the change stream (spec.backup.continuous) instead of a single backup. It has
+                            its own storeName and path, so that an outdated CRD rejects the manifest instead of dropping the
+                            target and restoring another moment.
+                          type: object
+                          required: [storeName]
+                          x-kubernetes-validations:
+                            - rule: '[has(self.time), has(self.revision), has(self.latest)].filter(x, x).size() == 1'
+                              message: "set exactly one of time, revision and latest: true"
+                          properties:
+                            storeName:
+                              description: The name of an EtcdBackupStore in the same namespace.
+                              type: string
+                              minLength: 1
+                              maxLength: 253
+                            path:
+                              description: |-
+                                The cluster's folder in the store: NAMESPACE/NAME or NAMESPACE/NAME/UID. Defaults to this
+                                cluster's own NAMESPACE/NAME.
+                              type: string
+                              maxLength: 1024
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*){1,2}$')
+                                  message: use NAMESPACE/NAME or NAMESPACE/NAME/UID, without the name of a backup
+                            time:
+                              description: |-
+                                Restores all writes that the stream had received by this time, and no later ones. The time
+                                needs a zone, such as 2026-12-17T14:02:00+01:00.
+                              type: string
+                              maxLength: 40
+                              x-kubernetes-validations:
+                                - rule: >-
+                                    self.matches('^2[0-9]{3}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-][01][0-9]:[0-5][0-9])$')
+                                    && timestamp(self) > timestamp('2000-01-01T00:00:00Z')
+                                  message: use a time with seconds and a zone, such as "2026-12-17T13:02:00Z" or "2026-12-17T14:02:00+01:00"
+                            revision:
+                              description: Restores all writes up to and including this revision.
+                              type: integer
+                              format: int64
+                              minimum: 1
+                            latest:
+                              description: Restores every write that the stream has.
+                              type: boolean
+                              enum: [true]
                         storeName:
                           description: The name of an EtcdBackupStore in the same namespace.
                           type: string
@@ -1370,6 +1445,39 @@ spec:
                         name: {type: string, description: The name of the EtcdBackup.}
                         time: {type: string, format: date-time, description: When the upload finished.}
                     lastTested: *lastBackup
+                    continuous:
+                      description: What the change stream can restore.
+                      type: object
+                      properties:
+                        windows:
+                          description: |-
+                            The periods in which every moment can be restored, oldest first. A window without an end is still
+                            growing, as long as the ContinuousBackupHealthy condition is True.
+                          type: array
+                          items:
+                            type: object
+                            required: [timeline, fromTime, fromRevision]
+                            properties:
+                              timeline: {type: string, description: The ID of the history. Each restore or rollback starts a new one.}
+                              fromTime: {type: string, format: date-time}
+                              fromRevision: {type: integer, format: int64}
+                              untilTime: {type: string, format: date-time}
+                              untilRevision: {type: integer, format: int64}
+                        lastGap:
+                          description: The last period whose writes are missing from the stream.
+                          type: object
+                          properties:
+                            fromTime: {type: string, format: date-time}
+                            fromRevision: {type: integer, format: int64}
+                            untilTime: {type: string, format: date-time}
+                            untilRevision: {type: integer, format: int64}
+                        last:
+                          description: The newest revision that is known to be restorable. Only set while no window is growing.
+                          type: object
+                          required: [epoch, revision]
+                          properties:
+                            epoch: {type: string, description: "The cluster's ID, and the time of an accepted rollback."}
+                            revision: {type: integer, format: int64}
                     next: {type: string, format: date-time, description: When the next scheduled backup starts.}
                     missed:
                       description: The number of scheduled backups that were missed since the last backup, up to 100.
@@ -1529,6 +1637,15 @@ spec:
                         The client certificate's etcd user, if authentication is enabled and the backup doesn't contain
                         that user.
                       type: string
+                    target:
+                      description: Where the restore ends in the change stream. The backup is then its base snapshot.
+                      type: object
+                      required: [requested, time, sizeBytes, stillArriving]
+                      properties:
+                        requested: {type: string, description: The target in the spec. Empty if the latest write was the default.}
+                        time: {type: string, description: The time of the restored revision. Empty if it isn't known.}
+                        sizeBytes: {type: integer, format: int64, description: The largest size that the restored database can have.}
+                        stillArriving: {type: boolean, description: Whether the source was still uploading changes.}
                     sourceClusterID: {type: string, description: The ID of the cluster that the data came from.}
                     authentication: {type: boolean, description: Whether authentication is enabled in the restored data.}
                     volume:
@@ -1808,6 +1925,7 @@ spec:
                   properties:
                     plan: {type: string, description: "What remains of each member, the recovery options, and the data that each option would lose."}
                     fromVolumes: {type: string, description: An EtcdRestore manifest that restores from the volumes.}
+                    fromStream: {type: string, description: An EtcdRestore manifest that restores from the change stream.}
                     fromBackup: {type: string, description: An EtcdRestore manifest that restores from the newest backup.}
                 plan:
                   description: What the operator is doing, or why it can't proceed.

@@ -272,6 +272,32 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.namespace }}/{{ $labels.etcd_cluster }} has no backup."
+      # A stream that doesn't report counts as behind. A failed test leaves the stream running, and has its own alert.
+      - alert: EtcdStreamBehind
+        expr: |
+          max by (namespace, cluster, etcd_cluster) (
+            etcd_operator_cluster_stream_state{reason!~"Streaming|Hibernated|TestFailed"}
+          ) == 1
+          unless on (namespace, cluster, etcd_cluster) etcd_cluster:phase:max{prometheus="", phase=~"Creating|Restoring"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest writes of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} couldn't be restored."
+      - alert: EtcdStreamGap
+        expr: |
+          time() - max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_stream_last_gap_timestamp_seconds) < 3600
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The change stream of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} has a gap that can't be restored."
+      - alert: EtcdStreamUntested
+        expr: |
+          max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_stream_state{reason="TestFailed"}) == 1
+          or time() - max by (namespace, cluster, etcd_cluster) (etcd_operator_cluster_stream_tested_timestamp_seconds) > 8 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The change stream of {{ $labels.namespace }}/{{ $labels.etcd_cluster }} hasn't passed a recent restore test."
 
   - name: etcd-operator
     rules:

@@ -18,7 +18,6 @@ from etcd_operator.observe.backups import backups_of
 from etcd_operator.observe.containers import container_error, report_of, unscheduled
 from etcd_operator.resources.backup_job import (
     BACKUP,
-    BACKUP_OF,
     CHECK,
     LOCATION,
     PRUNE,
@@ -29,6 +28,7 @@ from etcd_operator.resources.backup_job import (
     STORE,
     job_name,
 )
+from etcd_operator.resources.client_pod import BACKUP_OF
 from etcd_operator.resources.kinds import Kind
 
 if TYPE_CHECKING:

@@ -225,8 +225,11 @@ def _source(spec: RestoreSpec, restore: Restore | None, last_revision: int) -> J
     if restore is None:
         return {}
     is_verified = restore.phase is not RestorePhase.RESTORING
-    source = {"path": restore.path} if restore.volume is None else {"claimName": restore.volume.claim}
+    source: Json = {"path": restore.path} if restore.volume is None else {"claimName": restore.volume.claim}
     source |= {"time": restore.created_at}
+    if restore.target is not None:
+        source |= {"targetRevision": restore.revision, "usersAsOf": restore.created_at}
+        source |= {"targetTime": restore.target.time} if restore.target.time else {}
     fields: Json = {"source": source, "lost": _lost(spec, restore, last_revision, is_verified=is_verified)}
     if is_verified or restore.volume is None:
         fields["revision"] = restore.revision
@@ -244,7 +247,8 @@ def _lost(spec: RestoreSpec, restore: Restore, last_revision: int, *, is_verifie
     if restore.source_cluster_id != hex_id(spec.cluster_id):
         return f"all writes to cluster {hex_id(spec.cluster_id)}"
     if restore.volume is None:
-        return f"writes after {restore.created_at}" + (f", at least {missing} revisions" if missing > 0 else "")
+        end = restore.created_at if restore.target is None else restore.target.time or f"revision {restore.revision}"
+        return f"writes after {end}" + (f", at least {missing} revisions" if missing > 0 else "")
     if is_verified and missing > 0:
         return f"at least {missing} revisions"
     if not restore.volume.majority:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.holds import Emergency, emergencies
@@ -14,9 +16,11 @@ if TYPE_CHECKING:
 
     from etcd_operator.api.cluster import VolumeSource
     from etcd_operator.api.restore import RestoreSpec
-    from etcd_operator.observation import Claim, Observation
+    from etcd_operator.observation import Claim, Observation, RestoreRequest
     from etcd_operator.plan.state import ClusterState
     from etcd_operator.record import MembershipRecord
+
+_CLOCKS_DIFFER = timedelta(seconds=30)
 
 
 def may_start(state: ClusterState, spec: RestoreSpec) -> bool:
@@ -80,6 +84,27 @@ def last_revision(state: ClusterState) -> int:
         0 if record.rollback is None else record.rollback.expected,
         0 if record.restore is None else record.restore.new_revision,
         *(status.revision for status in statuses if not isinstance(status, Unknown)),
+    )
+
+
+def future_target(state: ClusterState, request: RestoreRequest, revision_at_start: int) -> str | None:
+    """Return why the target was still to come when the EtcdRestore was applied; None if it wasn't.
+
+    A mistyped target would otherwise stop the cluster days later, when the change stream reaches it.
+    """
+    identity, source, target = state.identity, request.spec.source, request.spec.source.target
+    if target is None:
+        return None
+    is_own = f"{identity.namespace}/{identity.name}/{identity.uid}/".startswith(f"{source.path}/")
+    if target.time is not None and target.time > request.created + _CLOCKS_DIFFER:
+        then = f"it was {timestamp(request.created)}"
+    elif is_own and target.revision is not None and 0 < revision_at_start < target.revision <= last_revision(state):
+        then = f"the last known revision was {revision_at_start}"
+    else:
+        return None
+    return (
+        f"The target ({target}) was in the future: when the EtcdRestore was applied, {then}. "
+        f"To choose an earlier one, {source.advice('target')}."
     )
 
 

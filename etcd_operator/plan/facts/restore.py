@@ -45,6 +45,7 @@ EVIDENCE_LASTS = timedelta(minutes=5)
 
 _REASONS: dict[str, BlockReason] = {
     ErrorReason.NOT_FOUND: BlockReason.BACKUP_NOT_FOUND,
+    ErrorReason.TARGET_UNREACHABLE: BlockReason.TARGET_UNREACHABLE,
     ErrorReason.STORE_UNAVAILABLE: BlockReason.STORE_UNAVAILABLE,
     ErrorReason.INVALID_INPUT: BlockReason.BACKUP_REJECTED,
     ErrorReason.DAMAGED: BlockReason.BACKUP_REJECTED,
@@ -69,13 +70,16 @@ def restore_settings(state: ClusterState) -> RestoreSettings | None:
 
 def requested_path(state: ClusterState, settings: RestoreSettings) -> str:
     """Return the path in the store; by default that of the backups of a cluster with this name and namespace."""
-    return settings.path or f"{state.identity.namespace}/{state.identity.name}"
+    return settings.path_in_store(state.identity.namespace, state.identity.name)
 
 
 def restore_source(state: ClusterState) -> str:
-    """Return the store and the path from which the spec asks to restore; empty if it doesn't ask for that."""
+    """Return the store, path and target from which the spec asks to restore; empty if it doesn't ask for that."""
     settings = state.observed.cluster.spec.bootstrap.restore
-    return "" if settings is None else f"{settings.store_name}/{requested_path(state, settings)}"
+    if settings is None:
+        return ""
+    until = "" if settings.target is None else f" up to {settings.target}"
+    return f"{settings.store_name}/{requested_path(state, settings)}{until}"
 
 
 def is_recent(state: ClusterState, pod: RestorePod) -> bool:
@@ -100,7 +104,7 @@ def wanted_pod(state: ClusterState) -> Json | None:
     if settings is None or not isinstance(store, StoreSpec):
         return None
     if record.restore is None:
-        return find_pod(identity, state.spec, requested_path(state, settings), store, agent)
+        return find_pod(identity, state.spec, requested_path(state, settings), settings, store, agent)
     return restore_pod(identity, state.spec, record.voters[0], record.restore, settings, store, agent)
 
 
@@ -119,6 +123,8 @@ def starts_empty(state: ClusterState) -> bool:
 
 def _why_not_empty(state: ClusterState, settings: RestoreSettings) -> str:
     """Return why `ifMissing: StartEmpty` doesn't apply; empty if it does."""
+    if settings.target is not None:
+        return "correct bootstrap.restore.target; to start without data, remove it and set ifMissing: StartEmpty"
     if settings.path is not None:
         return "correct bootstrap.restore.path. To start without data, remove the path and set ifMissing: StartEmpty"
     if isinstance(running := state.observed.running_backups, Unknown):
@@ -158,6 +164,8 @@ def backup_verdict(state: ClusterState) -> tuple[str, str] | None:
         return None
     if recorded is None and (found := pod.reports.found) is not None:
         return (found.path, found.problem) if found.problem else None
+    if not pod.succeeded and (settings.target or (recorded and recorded.target)):  # a segment may be at fault
+        return None
     path = requested_path(state, settings) if recorded is None else recorded.path
     if pod.failed_container in {FIND, FETCH} and pod.error_reason in {ErrorReason.DAMAGED, ErrorReason.NOT_FOUND}:
         return path, pod.error
@@ -224,6 +232,8 @@ def _with_fields(settings: RestoreSettings, pod: RestorePod) -> str:
 
 
 def _remedy(state: ClusterState, settings: RestoreSettings, pod: RestorePod) -> str:
+    if pod.error_reason == ErrorReason.TARGET_UNREACHABLE:
+        return f". To choose one, {settings.advice('target')}"
     if pod.error_reason != ErrorReason.NOT_FOUND:
         return ""
     if settings.in_place:
@@ -252,10 +262,10 @@ def backup_problem(
 ) -> tuple[BlockReason, str] | None:
     """Return why the backup that the agent has found can't be restored; None if it can, as far as its manifest says."""
     path = found.path
-    if found.problem:
-        message = f"{path} can't be restored: {found.problem}"
+    if flaw := found.problem or ("it has no change stream" if settings.target and not found.target else ""):
+        message = f"{path} can't be restored: {flaw}"
         return BlockReason.BACKUP_REJECTED, f"{message}. To continue, {settings.advice('path')} to another backup"
-    if settings.in_place and path != settings.path:
+    if settings.in_place and settings.target is None and path != settings.path:
         message = (
             f"{settings.path} doesn't name a single backup, and the newest backup may contain the mistake that you "
             "want to undo"
@@ -304,16 +314,19 @@ def _in_place_problem(
             "Kubernetes itself was restored to an earlier state, so that volume may have the newest data"
         )
         return BlockReason.STATUS_LOST, f"{message}. Delete the EtcdRestore, and restore from that volume"
-    snapshot, backup = pod.reports.snapshot, state.observed.source_backup
-    if settings.volumes is None or settings.volumes.claim_name is not None or snapshot is None or backup is None:
+    snapshot, backup, streamed = pod.reports.snapshot, state.observed.source_backup, state.takeover.streamed
+    if settings.volumes is None or settings.volumes.claim_name is not None or snapshot is None:
         return None
     way = f"To use the volume anyway, {settings.advice('volumes.claimName')}"
+    if streamed is not None and snapshot.revision < streamed:
+        message = f"{recorded.path} has revision {snapshot.revision}, but the change stream reaches {streamed}"
+        return BlockReason.NO_USABLE_VOLUME, f"{message}. Restore the stream's latest write instead. {way}"
     if isinstance(backup, Unknown):
         return (
             BlockReason.NO_USABLE_VOLUME,
             f"a backup may be newer, but the EtcdBackups can't be read: {backup.reason}. {way}",
         )
-    if snapshot.revision < backup.revision:
+    if backup is not None and snapshot.revision < backup.revision:
         message = (
             f"{recorded.path} has revision {snapshot.revision}, but the backup {backup.path} has {backup.revision}"
         )

@@ -21,7 +21,8 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.ca import unusable_cas
 from etcd_operator.plan.facts.data_state import verdicts
-from etcd_operator.plan.facts.in_place import is_needless, last_revision, may_start
+from etcd_operator.plan.facts.in_place import future_target, is_needless, last_revision, may_start
+from etcd_operator.plan.facts.stream import awaiting_flush
 from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, prepare
 from etcd_operator.plan.in_place.stopping import abandoned, fence, fence_blocker, stop_unused
 from etcd_operator.plan.in_place.views import earlier_uids, new_view, old_view
@@ -158,6 +159,8 @@ class _Moment:
 
     def _preparing(self, request: RestoreRequest) -> Plan:
         spec = request.spec
+        if future := future_target(self.state, request, self.run.last_revision):
+            return self.held(BlockReason.TARGET_UNREACHABLE, future)
         # A wrong path shows without stopping anything.
         stops_first = spec.uses_own_volumes or (spec.stop_first and (spec.source.volumes or self.new.voters))
         plan = None if spec.uses_own_volumes else self._prepare(request)
@@ -178,7 +181,7 @@ class _Moment:
         return self._saving(save(Action.STOP_CLUSTER, message, self.new), "stopping members", phase=Phase.STOPPING)
 
     def _stopping(self, request: RestoreRequest) -> Plan:
-        if plan := fence(self.state, request):
+        if plan := awaiting_flush(self.state, Action.STOP_CLUSTER) or fence(self.state, request):
             return self._saving(replace(plan, record=self.new), "stopping members", phase=Phase.STOPPING)
         plan = self._prepare(request)
         if plan.record != self.new or not is_prepared(self.new):

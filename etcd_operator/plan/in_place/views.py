@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from etcd_operator.api.cluster import Bootstrap
 from etcd_operator.plan.facts.in_place import source_claims
+from etcd_operator.plan.facts.stream import streamed_revision
 from etcd_operator.plan.facts.versions import unsafe_version_reason
 from etcd_operator.plan.state import ClusterState, Takeover
 from etcd_operator.resources.ca_secret import read_ca
@@ -55,6 +56,7 @@ def new_view(
         keeps_cas=old.accepts_clients,
         client_ca=_kept_ca(state, earlier_uids(state, spec)),
         version=_source_version(old, spec),
+        streamed=streamed_revision(state.observed, old.epoch) if spec.uses_own_volumes else None,
     )
     return replace(state, observed=observed, takeover=takeover)
 

@@ -1,4 +1,4 @@
-"""Creates the EtcdBackups that are due: by the schedule, after a restore in place, and before a minor upgrade.
+"""Creates the EtcdBackups that are due: by the schedule, for the change stream, after a restore, and before an upgrade.
 
 A Job takes each backup (controllers/backup/), so neither waits for the other, and nothing else waits for a backup.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.stream import NeedReason
 from etcd_operator.api.backup import BackupPhase, RestoreTests
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.errors import hex_id
@@ -20,6 +21,7 @@ from etcd_operator.plan.schedule import CLOCK_TOLERANCE, LONGEST_SPREAD, Schedul
 from etcd_operator.resources.backup import (
     backup_after_dismissal,
     backup_after_restore,
+    base_backup,
     scheduled_backup,
     upgrade_backup,
 )
@@ -44,6 +46,12 @@ RETRY_UPGRADE = timedelta(minutes=10)
 RETRY_SCHEDULED = timedelta(hours=1)
 """How long after a failed scheduled backup another one is taken, if the schedule doesn't ask for one before."""
 
+RETRY_BASE = timedelta(minutes=5)
+"""How long after a base snapshot the change stream can get another one for the same need, or for changed users."""
+
+BASES_APART = timedelta(seconds=30)
+"""The same for a new gap. A stream that keeps failing must not keep etcd busy with snapshots."""
+
 
 def back_up(state: ClusterState) -> Plan | None:
     """Create the backups that are due, and delete those that were skipped or failed long ago."""
@@ -51,7 +59,7 @@ def back_up(state: ClusterState) -> Plan | None:
     if settings is None or isinstance(backups, Unknown) or not state.record.accepts_clients:
         return None
     extra = tuple(_after_restore(state, settings, backups)) or tuple(_after_dismissal(state, settings, backups))
-    due = extra or _scheduled(state, settings, backups)
+    due = extra or tuple(_scheduled(state, settings, backups)) or _for_stream(state, settings, backups)
     steps = (*_clean_up(backups), *due, *_before_upgrade(state, settings))
     if steps:
         return Plan(Action.BACK_UP, "; ".join(step.why for step in steps), state.record, steps)
@@ -94,6 +102,25 @@ def _after_dismissal(state: ClusterState, settings: BackupSettings, backups: Seq
     tested = settings.restore_test is not RestoreTests.NEVER
     body = backup_after_dismissal(state.identity, settings.dismissed_clusters, state.observed.at, restore_test=tested)
     yield from _until_complete(state, backups, body, "no backup records backup.dismissedClusters yet")
+
+
+def _for_stream(state: ClusterState, settings: BackupSettings, backups: Sequence[Backup]) -> Iterator[Step]:
+    """Take the base snapshot that the change stream asks for. A backup that is in progress may become that."""
+    stream, now = state.observed.stream, state.observed.at
+    need = None if stream is None or stream.report is None else stream.report.need
+    if need is None or not all(each.finished or each.meta.deleting for each in backups):
+        return
+    tested = _is_tested(settings, in_store(state.observed, backups), now)
+    body = base_backup(state.identity, need.token, now, restore_test=tested)
+    name = body["metadata"]["name"]
+    is_repeated = any(each.meta.name.startswith(name) for each in backups)
+    can_wait = is_repeated or need.reason in {NeedReason.USERS_CHANGED, NeedReason.KEYS_CHANGED}
+    bases = (each for each in backups if each.meta.name.startswith(name.removesuffix(need.token)))
+    if any(_is_recent(each, now, RETRY_BASE if can_wait else BASES_APART) for each in bases):
+        return
+    if is_repeated:
+        name = body["metadata"]["name"] = f"{name}-{now:%Y%m%d-%H%M}"
+    yield Create(Kind.BACKUP, name, body, f"The change stream needs a new base snapshot ({need.reason}).")
 
 
 def _until_complete(state: ClusterState, backups: Sequence[Backup], body: Json, why: str) -> Iterator[Step]:

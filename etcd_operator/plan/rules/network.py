@@ -39,7 +39,8 @@ def with_policies(state: ClusterState, plan: Plan) -> Plan:
 
 def _steps(state: ClusterState, found: Mapping[str, Policy]) -> Iterator[Step]:
     settings, why = state.spec.network_policy, "applying spec.networkPolicy"
-    wanted = {} if settings is None else network_policies(state.identity, settings, state.observed.operator_namespace)
+    namespace, streams = state.observed.operator_namespace, state.observed.stream is not None
+    wanted = {} if settings is None else network_policies(state.identity, settings, namespace, streams=streams)
     for name, body in wanted.items():
         if name not in found:
             yield Create(Kind.POLICY, name, body, why)

@@ -39,7 +39,7 @@ from etcd_operator.plan.facts.users import is_settled
 from etcd_operator.plan.model import Awaited, Delete, DisarmAlarms, Plan, save
 from etcd_operator.plan.restore_pods import NODE_LOST_AFTER, deletion, is_lost, is_on_lost_node, is_silent, next_step
 from etcd_operator.plan.state import act
-from etcd_operator.record import MembershipRecord, PendingCleanup, RemovalCause, Restore, RestorePhase
+from etcd_operator.record import MembershipRecord, PendingCleanup, RemovalCause, Restore, RestorePhase, StreamPoint
 from etcd_operator.resources.claim import REQUESTED_STORAGE, requested_storage
 from etcd_operator.resources.quantity import rounded
 
@@ -85,7 +85,8 @@ def _waiting(state: ClusterState, backup: Backup, search: RestorePod | None) -> 
 
 
 def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup) -> Plan:
-    revision = found.revision
+    target, requested = found.target, str(settings.target or "")
+    revision = found.revision if target is None else target.revision
     restore = Restore(
         store_name=settings.store_name,
         requested_path=requested_path(state, settings),
@@ -95,11 +96,14 @@ def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup
         revision=revision,
         new_revision=new_revision(state, revision),
         source_cluster_id=found.cluster_id,
+        target=None if target is None else StreamPoint(requested, target.time, target.size, target.arriving),
     )
     record = first_record(state, restore)
     why = (
         f"restoring {restore.path}, taken at {restore.created_at} with revision {revision} and {rounded(restore.size)}"
     )
+    if target is not None:
+        why = f"restoring {restore.path} and the change stream up to revision {revision} ({rounded(restore.size)})"
     if found.skipped:
         why += f"; newer backups can't be restored: {', '.join(found.skipped)}"
     return save(Action.FIND_BACKUP, why, record)
@@ -146,7 +150,7 @@ def restart_restore(state: ClusterState) -> Plan | None:
         replaces=record.replaces,
     )
     restore, asked = record.restore, restore_source(state)
-    source = record.no_backup_at if restore is None else f"{restore.store_name}/{restore.requested_path}"
+    source = record.no_backup_at if restore is None else _source_of(restore)
     if asked not in ("", source) and not record.bootstrapped and not state.has_leader():
         return save(Action.FIND_BACKUP, f"the backup at {asked} is requested: starting over", fresh)
     if restore is None or any(has_used_data(state, pod) for pod in state.observed.restore_pods.values()):
@@ -160,6 +164,12 @@ def restart_restore(state: ClusterState) -> Plan | None:
     restart = replace(restore, phase=RestorePhase.RESTORING, copies=copies)
     again = replace(fresh, voters=(first,), joining=tuple(others), pending_cleanup=given_up, restore=restart)
     return save(Action.RESTORE_BACKUP, f"{lost}: restoring {first} instead", again)
+
+
+def _source_of(restore: Restore) -> str:
+    """Return what `restore_source` was when this backup was selected."""
+    requested = "" if restore.target is None else restore.target.requested
+    return f"{restore.store_name}/{restore.requested_path}{requested and f' up to {requested}'}"
 
 
 def _copies(state: ClusterState) -> tuple[str, ...]:

@@ -110,3 +110,35 @@ def test_the_id_of_a_cluster_can_only_move_to_the_record_of_a_restore(clusters):
     save(None, {**run, "clusterID": ID})
     save("2", None)
     is_rejected(None, {**run, "clusterID": ID})
+
+
+TARGET = {"storeName": "prod", "path": "shop/orders/0d7c"}
+
+
+@pytest.mark.parametrize(
+    ("moment", "parsed"),
+    [
+        ({"time": "2026-12-17T14:02:00.123456789+01:00"}, "2026-12-17T13:02:00.123456Z"),
+        ({"revision": 7}, "revision 7"),
+        ({"latest": True}, "the latest write"),
+    ],
+)
+def test_a_target_is_a_time_a_revision_or_the_latest_write(server, moment, parsed):
+    source = RestoreSpec.parse(create(server, backup={"target": TARGET | moment})["spec"]).source
+    assert (source.store_name, source.path, str(source.target)) == ("prod", TARGET["path"], parsed)
+
+
+@pytest.mark.parametrize(
+    ("backup", "message"),
+    [
+        ({"target": TARGET}, "exactly one of time, revision and latest"),
+        ({"target": TARGET | {"revision": 7, "latest": True}}, "exactly one of time, revision and latest"),
+        ({"target": TARGET | {"time": "2026-12-17T14:02:00"}}, "with seconds and a zone"),
+        ({"target": TARGET | {"time": "2026-02-30T14:02:00Z"}}, "with seconds and a zone"),
+        ({"target": TARGET | {"latest": True, "path": "shop/orders/0d7c/nightly"}}, "without the name of a backup"),
+        ({**TARGET, "target": TARGET | {"latest": True}}, "move storeName and path into the target"),
+    ],
+)
+def test_a_wrong_target_says_what_to_write(server, backup, message):
+    with pytest.raises(RefusedError, match=message):
+        create(server, backup=backup)

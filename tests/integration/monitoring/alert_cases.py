@@ -195,6 +195,17 @@ CASES = [
         {of("backup_state", reason="NoBackup"): "1x600 stale _ 1x1000"}, 25 * 60,
     ),
     Case("EtcdBackupNeverTaken", "a daily schedule", {of("backup_state", reason="NoBackup"): "1x1440 stale"}),
+    *(
+        Case("EtcdStreamBehind", reason, {of("stream_state", reason=reason): 1}, 2)
+        for reason in ("Behind", "Gap", "NoBase", "StoreFailing", "NotRunning", "StreamUnreachable")
+    ),
+    Case("EtcdStreamBehind", "hibernated", {of("stream_state", reason="Hibernated"): 1}),
+    Case("EtcdStreamBehind", "a restore", {of("stream_state", reason="NotRunning"): 1, **phase("Restoring")}),
+    Case("EtcdStreamGap", "a gap has just ended", {of("stream_last_gap_timestamp_seconds"): 0}, 1),
+    Case("EtcdStreamGap", "an old gap", {of("stream_last_gap_timestamp_seconds"): -4000}),
+    Case("EtcdStreamUntested", "the test has failed", {of("stream_state", reason="TestFailed"): 1}, 15),
+    Case("EtcdStreamUntested", "no test for a week", {of("stream_tested_timestamp_seconds"): -9 * 86400}, 15),
+    Case("EtcdStreamUntested", "tested yesterday", {of("stream_tested_timestamp_seconds"): -86400}),
 
     Case("EtcdOperatorDown", "no replica runs", {}, 5, {}, operator=False),
     Case("EtcdOperatorDown", "no replica leads", {LEADER: 0}, 5, {}),

@@ -17,7 +17,7 @@ from datetime import timedelta
 from functools import cache
 
 from etcd_operator.resources.kinds import Kind
-from tests.simulation import invariants, lockouts, own_certificates, restore_requests, restores, volume_changes
+from tests.simulation import invariants, lockouts, own_certificates, restore_requests, restores, streams, volume_changes
 from tests.simulation.invariants import is_ready, require
 from tests.simulation.prepare import prepare_process
 from tests.simulation.restore_pods import restores as is_of_restore
@@ -141,6 +141,7 @@ class Cluster:
             invariants.check_at_rest(world)
             truthful.is_green_only_if_true(world, world.status)
             truthful.says_what_waits(world)
+            streams.check_at_rest(world)
             self.witness.check_at_rest(world)
 
     def recover(self):

@@ -10,6 +10,7 @@ _ROLLBACK = (("put back", 2), ("settle",), ("others start",))
 _KNOWN_DAMAGE = (("damage", "follower"), ("hours", 25), ("settle",))
 _OLD_COPIES = (("hours", 2), ("wait", 2), ("hours", 2), ("wait", 2))
 _BEST_IS_OFF = (("slow", 2), ("write", 3), ("node off", 0), ("put one back", 1))
+_STREAM = (("stream", True), ("settle",), ("write", 2))
 _THREE_OF_3_6 = {"replicas": 3, "version": "3.6"}
 _NO_REPAIR = {"maintenance": "no repair"}
 
@@ -30,6 +31,10 @@ PROCESSES = (
     ({"version": "3.6"}, [("node off", 0), ("restore", "backup"), ("settle",), ("nodes on",)], 3),
     (_THREE_OF_3_6, [("node off", 0), ("node off", 1), ("restore", "backup"), ("settle",), ("stopped nodes",)], 20),
     ({}, [("lose", 0), ("lose", 1), ("settle",), ("restore", "printed")], 25),
+    ({}, [*_STREAM, ("restore", "stream")], 25),
+    ({}, [*_STREAM, ("replicas", 0)], 4),
+    ({"replicas": 3}, [*_STREAM, ("lose", 0), ("lose", 1), ("settle",), ("restore", "printed")], 20),
+    ({"replicas": 3}, [*_STREAM, *_ROLLBACK, ("settle",), ("accept",)], 6),
     ({"version": "3.5"}, [("version", "3.6")], 20),
     ({"version": "3.6"}, [("schedule", True), ("version", "3.7")], 20),
     ({"version": "3.7"}, [("version", "3.6")], 15),

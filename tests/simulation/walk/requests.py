@@ -9,7 +9,7 @@ from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
 from etcd_operator.etcd.versions import NEWEST
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import ACCEPT_ROLLBACK, DEFRAGMENT, PASSWORD_FOR, ROTATE
-from tests.simulation import events, own_certificates, restore_requests, rotations, users, volume_changes
+from tests.simulation import events, own_certificates, restore_requests, rotations, streamer, users, volume_changes
 from tests.simulation.actual_state import actual_state
 from tests.simulation.auth_store import KEY
 from tests.simulation.changes import Remove
@@ -132,6 +132,13 @@ def schedule(cluster, hourly):
     return change(cluster, {"backup": backup_settings(restoreTest="Never") if hourly else None})
 
 
+@action(True, True, True, False, weight=3)
+def stream(cluster, enabled):
+    settings = backup_settings(restoreTest="Never", continuous={})
+    has_backups = cluster.world.cluster is not None and "backup" in cluster.world.cluster["spec"]
+    return (enabled or has_backups) and change(cluster, {"backup": settings if enabled else {"continuous": None}})
+
+
 @action(True, True, False, weight=2)
 def auth(cluster, enabled):
     return change(cluster, {"auth": AUTH | {"enabled": enabled}})
@@ -242,12 +249,12 @@ def backup(cluster):
     return True
 
 
-@action("backup", "backup", "backup first", "backup paused", "volumes", "undo", "printed", 0, 1, 2, weight=4)
+@action("backup", "backup", "backup first", "backup paused", "volumes", "undo", "printed", "stream", 0, 1, 2, weight=4)
 def restore(cluster, source):
     """Apply an EtcdRestore.
 
-    The source is the backup, the cluster's own volumes, those of the first cluster ("undo"), what the status prints,
-    or the volume of the member with this number, whatever alarm it has.
+    The source is the backup, the change stream, the cluster's own volumes, those of the first cluster ("undo"), what
+    the status prints, or the volume of the member with this number, whatever alarm it has.
     """
     world, own = cluster.world, cluster.world.lineage.cluster_id
     if source == "printed":
@@ -255,6 +262,9 @@ def restore(cluster, source):
         return printed is not None and apply_restore(cluster, yaml.safe_load(printed)["spec"])
     if not own or not (members := world.record.all_members):
         return False
+    if source == "stream":  # the store keeps one chosen moment, so it doesn't change during a restore
+        is_free = streamer.has_base(world.nodes) and not world.record.in_place and not truth.open_restores(world)
+        return is_free and apply_restore(cluster, {"clusterID": own} | restore_requests.stream(world))
     if isinstance(source, int):
         named = {"clusterID": own, "claimName": members[source % len(members)]}
         return apply_restore(cluster, {"clusterID": own, "volumes": named, "acceptCorrupt": True})

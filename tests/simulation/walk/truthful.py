@@ -15,7 +15,7 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import DEFRAGMENT
-from tests.simulation import auth_invariants, invariants, outcomes, rotations
+from tests.simulation import auth_invariants, invariants, outcomes, rotations, streams
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import is_ready, require
 from tests.simulation.kube_client import Call
@@ -89,6 +89,9 @@ def is_as_specified(world):
     )
     unready = [each for each in world.status.get("auth", {}).get("users", ()) if each["reason"] != "Ready"]
     require(world, not (wanted and unready), f"S4: Stable, but these users aren't ready: {unready}")
+    require(
+        world, streams.reason(world) in (None, "Streaming"), f"S4: Stable, but the stream is {streams.reason(world)}"
+    )
     _has_its_service_and_passwords(world)
     outcomes.healthy(world.replicas, kept=outcomes.ANY)(world)
 

@@ -113,7 +113,7 @@ async def test_a_store_that_is_missing_or_may_not_be_read_is_unknown(faults: Any
 async def test_the_progress_of_a_download_is_read_in_steps_of_ten_percent(
     monkeypatch: pytest.MonkeyPatch, unused_tcp_port: int
 ) -> None:
-    monkeypatch.setattr(restores, "PROGRESS_PORT", unused_tcp_port)
+    monkeypatch.setattr("etcd_operator.observe.agent.PROGRESS_PORT", unused_tcp_port)
     monkeypatch.setattr(restores, "_PROGRESS_WITHIN", 30)
     assert await download_progress("127.0.0.1") is None
     shown: list[tuple[int, int]] = []
@@ -157,6 +157,6 @@ async def test_only_a_short_plain_answer_counts_as_progress(answer, percent, mon
         writer.close()
 
     async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
-        monkeypatch.setattr(restores, "PROGRESS_PORT", server.sockets[0].getsockname()[1])
+        monkeypatch.setattr("etcd_operator.observe.agent.PROGRESS_PORT", server.sockets[0].getsockname()[1])
         monkeypatch.setattr(restores, "_PROGRESS_WITHIN", 30)
         assert await download_progress("127.0.0.1") == percent

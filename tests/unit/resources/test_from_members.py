@@ -38,7 +38,12 @@ def replay():
     return replay_pod(IDENTITY, spec(pod=POD), MEMBER, chosen, source, settings, START_CHECK, version="3.6.18")
 
 
-PLACED = [backup(), restore(pod=POD), replay(), find_pod(IDENTITY, spec(pod=POD), "x", STORE, START_CHECK)]
+PLACED = [
+    backup(),
+    restore(pod=POD),
+    replay(),
+    find_pod(IDENTITY, spec(pod=POD), "x", RestoreSettings("prod", None), STORE, START_CHECK),
+]
 ON_VOLUMES = [
     inspect_pod(IDENTITY, spec(pod=POD), MEMBER, START_CHECK, request="u"),
     mark_pod(IDENTITY, spec(pod=POD), MEMBER, START_CHECK),

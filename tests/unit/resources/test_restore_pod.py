@@ -38,13 +38,15 @@ def container(body: Json, name: str) -> Json:
 
 
 def test_the_search_only_reads_the_store() -> None:
-    body = find_pod(IDENTITY, spec(), "shop/orders", STORE, START_CHECK)
+    body = find_pod(IDENTITY, spec(), "shop/orders", RestoreSettings("prod", None), STORE, START_CHECK)
     arguments = body["spec"]["containers"][0]["args"]
     assert arguments[:3] == ["describe", "shop/orders", "--store=s3://backups/eu"]
     assert [volume["name"] for volume in body["spec"]["volumes"]] == ["store-ca"]
 
 
-@pytest.mark.parametrize("body", [pod(), find_pod(IDENTITY, spec(), "x", STORE, START_CHECK)])
+@pytest.mark.parametrize(
+    "body", [pod(), find_pod(IDENTITY, spec(), "x", RestoreSettings("prod", None), STORE, START_CHECK)]
+)
 def test_no_service_or_budget_selects_the_pods(body: Json) -> None:
     labels = body["metadata"]["labels"]
     assert MEMBER not in labels

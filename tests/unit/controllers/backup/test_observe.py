@@ -13,7 +13,8 @@ from etcd_operator.agent_api.errors import ErrorCode
 from etcd_operator.agent_api.reports import RestoreTest, SavedBackup
 from etcd_operator.controllers.backup.observe import observe_backup, parse_job
 from etcd_operator.resources.backup import scheduled_backup
-from etcd_operator.resources.backup_job import BACKUP, BACKUP_OF, STORE, job_name
+from etcd_operator.resources.backup_job import BACKUP, STORE, job_name
+from etcd_operator.resources.client_pod import BACKUP_OF
 from etcd_operator.resources.kinds import Kind
 from tests.builders import IDENTITY, NOW
 from tests.unit.fakes import FakeKube, apply_merge_patch

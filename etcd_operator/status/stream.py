@@ -1,0 +1,149 @@
+"""Builds `status.backup.continuous`, and decides whether a restore would reach the writes of the last seconds."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import TYPE_CHECKING, NamedTuple
+
+from etcd_operator.agent_api.stream import NeedReason
+from etcd_operator.api.conditions import Reason
+from etcd_operator.api.times import duration_text
+from etcd_operator.observation import Unknown
+from etcd_operator.plan.holds import Operation, forbidding, recorded_emergencies
+
+if TYPE_CHECKING:
+    from etcd_operator.agent_api.stream import StreamReport, Window
+    from etcd_operator.api.cluster import Json
+    from etcd_operator.api.stream import StreamSettings
+    from etcd_operator.observation import Observation, Stream
+    from etcd_operator.record import MembershipRecord
+
+_SLACK = timedelta(seconds=10)
+"""Added to two intervals: a write isn't late while one upload is slow, or the stream moves to another member."""
+
+_SOURCE_WARNING_LASTS = timedelta(days=1)
+
+
+class StreamHealth(NamedTuple):
+    """The condition ContinuousBackupHealthy."""
+
+    reason: Reason
+    message: str
+
+    @property
+    def healthy(self) -> bool | None:
+        """Whether a restore would reach the last seconds; None if unknown."""
+        return None if self.reason is Reason.STREAM_UNREACHABLE else self.reason is Reason.STREAMING
+
+
+def stream_health(observed: Observation, record: MembershipRecord) -> StreamHealth | None:
+    """Judge the change stream with the planned `record`; None if the spec doesn't ask for one."""
+    backup, stream = observed.cluster.spec.backup, observed.stream
+    if backup is None or backup.continuous is None or stream is None:
+        return None
+    if not observed.cluster.spec.replicas:
+        return StreamHealth(Reason.HIBERNATED, "The cluster hibernates. Its windows can still be restored.")
+    if why := _stopped(observed, record):
+        return StreamHealth(Reason.STREAM_NOT_RUNNING, why)
+    if stream.report is None or stream.report.epoch != record.epoch:
+        return _without_report(observed, stream)
+    return StreamHealth(*_verdict(stream.report, backup.continuous))
+
+
+def _stopped(observed: Observation, record: MembershipRecord) -> str:
+    if emergency := forbidding(recorded_emergencies(record), Operation.STREAM):
+        return f"The change stream is stopped: {emergency.value}."
+    if not record.accepts_clients:
+        return "The change stream starts when the cluster has started."
+    return "The EtcdBackupStore of backup.storeName doesn't exist." if observed.backup_store is None else ""
+
+
+def _without_report(observed: Observation, stream: Stream) -> StreamHealth:
+    pod = stream.pod
+    if isinstance(pod, Unknown):
+        return StreamHealth(Reason.STREAM_UNREACHABLE, f"The stream's Pod can't be read: {pod.reason}")
+    if pod is None:
+        paused = " The cluster is paused, so the operator doesn't create it." if observed.cluster.spec.paused else ""
+        return StreamHealth(Reason.STREAM_NOT_RUNNING, f"The change stream has no Pod.{paused}")
+    if pod.ip is None or pod.meta.deleting or pod.node_lost_at is not None:
+        return StreamHealth(Reason.STREAM_NOT_RUNNING, f"Pod {pod.meta.name} isn't running. {pod.problem}".strip())
+    message = (
+        f"Pod {pod.meta.name} is running, but hasn't reported its progress. If that lasts, check its log, and that "
+        "NetworkPolicies let the operator reach it."
+    )
+    return StreamHealth(Reason.STREAM_UNREACHABLE, message)
+
+
+def _verdict(report: StreamReport, settings: StreamSettings) -> tuple[Reason, str]:
+    """The messages have no value that changes while the problem stays the same."""
+    limit = 2 * settings.interval + _SLACK
+    is_late = report.behind_seconds > limit.total_seconds()
+    if report.store_error and (is_late or not report.is_open):
+        return Reason.STORE_FAILING, f"The change stream can't be uploaded: {report.store_error}"
+    if is_late:
+        cause = f"It can't follow etcd: {report.etcd_error}" if report.etcd_error else "It is catching up."
+        return Reason.BEHIND, f"The change stream is more than {duration_text(limit)} behind. {cause}"
+    if not report.is_open:
+        return _without_base(report)
+    if report.test is not None and not report.test.passed:
+        return Reason.STREAM_TEST_FAILED, f"The last restore test of the change stream failed: {report.test.message}"
+    return Reason.STREAMING, f"A restore can reach all writes that are older than {duration_text(limit)}."
+
+
+def _without_base(report: StreamReport) -> tuple[Reason, str]:
+    remedy = "The operator takes a backup, with which a new window begins."
+    if (gap := report.last_gap) is not None and report.need is not None and report.need.reason is NeedReason.GAP:
+        missing = f"The change stream lacks the writes between {gap.from_time} and {gap.until_time}"
+        return Reason.GAP, f"{missing} (revisions {gap.from_revision} to {gap.until_revision}). {remedy}"
+    return Reason.NO_BASE, f"The change stream has no base snapshot yet. {remedy}"
+
+
+def stream_status(observed: Observation) -> Json | None:
+    """Return `status.backup.continuous`; None once there is neither the setting nor a Pod.
+
+    Without a report, the windows stay as they were, and an open one ends where the stream was last known to be.
+    """
+    stream, backup = observed.stream, observed.cluster.spec.backup
+    if stream is None or (stream.pod is None and (backup is None or backup.continuous is None)):
+        return None
+    status: Json = {"windows": [], **observed.cluster.status.get("backup", {}).get("continuous", {})}
+    report, reached = stream.report, stream.reached
+    if report is not None and report.timeline:
+        status = {"windows": list(map(_window, report.windows)), **_gap(report)}
+        if report.is_open:
+            return status
+    if reached is None:
+        return status
+    end = {"untilTime": reached.protected_time, "untilRevision": reached.protected_revision}
+    windows = [
+        each if "untilRevision" in each or not reached.protected_time else each | end for each in status["windows"]
+    ]
+    return status | {"windows": windows, "last": {"epoch": reached.epoch, "revision": reached.protected_revision}}
+
+
+def _window(window: Window) -> Json:
+    start = {"timeline": window.timeline, "fromTime": window.from_time, "fromRevision": window.from_revision}
+    end = {"untilTime": window.until_time or None, "untilRevision": window.until_revision}
+    return start | {name: value for name, value in end.items() if value is not None}
+
+
+def _gap(report: StreamReport) -> Json:
+    if (gap := report.last_gap) is None:
+        return {}
+    times = {"fromTime": gap.from_time, "untilTime": gap.until_time}
+    return {"lastGap": times | {"fromRevision": gap.from_revision, "untilRevision": gap.until_revision}}
+
+
+def running_source(observed: Observation) -> str | None:
+    """Return a warning if the cluster was copied from one that still ran. Both may then accept writes."""
+    cluster, restore = observed.cluster, observed.cluster.record.restore
+    if restore is None or restore.target is None or not restore.target.arriving:
+        return None
+    if cluster.spec.bootstrap.restore is None or cluster.record.former_clusters or cluster.record.in_place:
+        return None
+    if cluster.created is not None and observed.at - cluster.created > _SOURCE_WARNING_LASTS:
+        return None
+    return (
+        f"The source of the restore, {restore.requested_path}, was still uploading changes. This cluster lacks its "
+        f"writes after revision {restore.revision}. Make sure that applications use only one of the two clusters."
+    )
