@@ -51,7 +51,7 @@ def test_a_healthy_cluster_is_described_and_its_report_has_no_secret(orders, plu
     orders.apply(etcd={"extraArgs": slow}, pod={"annotations": {"token": "hunter2"}}).becomes_healthy()
     done = plugin.run("status", "orders")
     assert done.stderr == ""
-    assert "3 of 3 voters healthy, 1 may fail" in done.stdout
+    assert "3 of 3 voters healthy, can tolerate 1 failure" in done.stdout
     with orders.etcd() as etcd:
         assert plugin.json("status", "orders")["leader"] == etcd.leader()
 

@@ -130,7 +130,7 @@ async def read_store(
         return StoreSpec.parse((await kube.get(Kind.STORE, cluster.namespace, name))["spec"])
     except NotFound:
         way = "correct storeName" if in_place is None else in_place.advice("storeName")
-        return Unknown(f"there is no EtcdBackupStore {name} in this namespace: create it, or {way}")
+        return Unknown(f"there is no EtcdBackupStore {name} in this namespace. Create it, or {way}")
     except Refused as error:
         return Unknown(f"EtcdBackupStore {name}: {error.message}")
 

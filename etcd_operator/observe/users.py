@@ -112,7 +112,7 @@ async def _password(kube: Kube, namespace: str, user: User) -> str | Unknown | N
         return Unknown(f"Secret {name} can't be read: {error.message}")
     if not found:
         return Unknown(
-            f"there is no Secret {name} with the label {label}: create it, and run kubectl label secret {name} {label}"
+            f"there is no Secret {name} with the label {label}. Create it, and run kubectl label secret {name} {label}"
         )
     try:
         return read_password(parse.secret(found[0]).data.get(PASSWORD, b""))

@@ -66,7 +66,7 @@ def _blocked_events(cluster: Cluster, blocked: Iterable[Blocker]) -> list[Event]
 def unsaved(why: str) -> Event:
     """Return a warning that the status is out of date because it can't be saved. `why` is the API server's message."""
     text = (
-        f"The status can't be saved, so it shows an older state: {why}. Until then, the operator only repairs the "
+        f"The status can't be saved, so it shows an older state: {why}. Meanwhile, the operator only repairs the "
         "Pods, Services and certificates of existing members."
     )
     return Event("Warning", "StatusNotSaved", "SaveStatus", text)

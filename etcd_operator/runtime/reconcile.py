@@ -257,7 +257,7 @@ class Reconciler(ABC, Generic[Observed]):
 def _block(step: Step, error: Refused | AlreadyExists) -> Blocker:
     action = described(key_of(step))
     if isinstance(error, AlreadyExists):
-        message = f"{error.message}: it doesn't belong to this cluster; delete it, or recreate it under another name"
+        message = f"{error.message}: it doesn't belong to this cluster. Delete it, or recreate it under another name"
         return Blocker(action, BlockReason.NAME_CONFLICT, message)
     missing = None
     if isinstance(step, Create | CreateCA) or (isinstance(step, WriteSecret) and step.target is None):

@@ -102,7 +102,7 @@ async def test_the_store_is_read_only_for_a_cluster_that_may_be_restored() -> No
 @pytest.mark.parametrize(
     ("faults", "words"),
     [
-        ({}, "there is no EtcdBackupStore prod in this namespace: create it, or correct storeName"),
+        ({}, "there is no EtcdBackupStore prod in this namespace. Create it, or correct storeName"),
         ({("get", "EtcdBackupStore", None): Refused("forbidden", code=403)}, "EtcdBackupStore prod: forbidden"),
     ],
 )
