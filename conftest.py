@@ -16,6 +16,8 @@ FAILED = pytest.StashKey[bool]()
 SLOW_FILES = (
     "tests/integration/test_operator_process.py",
     "tests/integration/test_local_cluster.py",
+    "tests/integration/backup/test_stream_faults.py",
+    "tests/integration/backup/test_stream_exactness.py",
     "tests/integration/backup/test_volumes.py",
     "tests/integration/test_start_guard.py",
     "tests/integration/test_installs.py",

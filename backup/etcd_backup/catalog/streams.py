@@ -153,6 +153,16 @@ def is_arriving(last: Segment | None, now: datetime) -> bool:
     return last is not None and not last.name.final and now - last.modified < _SILENCE
 
 
+def is_superseded(timeline: Timeline, segments: Sequence[Segment], backup: Manifest) -> bool:
+    """Return whether a backup has later data than the whole timeline, as after the stream was switched off."""
+    last = last_of(segments)
+    if timeline.cluster_id in backup.replaces_cluster_ids and timeline.cluster_id != backup.source.cluster_id:
+        return True
+    if last and backup.link and backup.link.timeline == timeline.id and backup.snapshot.revision > last.name.last:
+        return True
+    return backup.created - timedelta(seconds=backup.seconds) > (last.modified if last else timeline.created)
+
+
 def read_test_result(store: Store, path: StreamPath) -> StreamTest | None:
     """Return the last test of a stream; one that can't be parsed proves nothing."""
     content = store.get(path.key(TEST_RESULT)) or b""

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass
-from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.revisions import Mark, Revision, read_entries
 from etcd_backup.catalog.streams import (
     is_arriving,
+    is_superseded,
     last_of,
     runs_of,
     scan_segments,
@@ -25,7 +25,7 @@ from etcd_backup.formats.timeline import TIMELINES
 from etcd_operator.agent_api.stream import Reachable
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     from etcd_backup.catalog.listing import Backup
     from etcd_backup.catalog.streams import Run, Segment, Window
@@ -269,17 +269,7 @@ class _Search:
         return UnreachableError(f"{self.wanted} can't be restored: {why}", nearest or (_snapshot(self.chosen),))
 
 
-def is_superseded(timeline: Timeline, segments: Sequence[Segment], backup: Manifest) -> bool:
-    """Return whether a backup has later data than the whole timeline, as after the stream was switched off."""
-    last = last_of(segments)
-    if timeline.cluster_id in backup.replaces_cluster_ids and timeline.cluster_id != backup.source.cluster_id:
-        return True
-    if last and backup.link and backup.link.timeline == timeline.id and backup.snapshot.revision > last.name.last:
-        return True
-    return backup.created - timedelta(seconds=backup.seconds) > (last.modified if last else timeline.created)
-
-
-def _resumption(entries: Any, run: Run) -> tuple[int, int]:
+def _resumption(entries: Iterable[object], run: Run) -> tuple[int, int]:
     """Return the first revision and time at which the streamer had caught up."""
     received = 0
     for entry in entries:

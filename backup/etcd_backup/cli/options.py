@@ -14,6 +14,7 @@ from etcd_backup.errors import InputError
 from etcd_backup.formats.layout import checked_path
 from etcd_backup.formats.manifest import LIMITS, YEARS
 from etcd_backup.formats.segment import nanoseconds
+from etcd_backup.formats.timeline import LONGEST_WINDOW
 from etcd_backup.store.location import Location
 from etcd_backup.text_file import read_lines, read_text
 from etcd_operator.agent_api.untrusted import Limits, load_json
@@ -43,6 +44,13 @@ def duration(text: str) -> timedelta:
     if seconds > _LONGEST_DURATION:
         raise InputError(f"{text!r} is too long: use a value such as 90s, 1h30m or 4w, or --keep forever")
     return timedelta(seconds=seconds)
+
+
+def window(text: str) -> timedelta:
+    """The value of --window."""
+    if (found := duration(text)).total_seconds() > LONGEST_WINDOW:
+        raise InputError(f"--window {text} is too long: use a value such as 72h")
+    return found
 
 
 def moment(text: str, *, option: str = "--to-time") -> int:

@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from etcd_backup.catalog.retention import Policy
+from etcd_backup.cli import options
 from etcd_backup.cli.command import combined, command
 from etcd_backup.cli.common_options import with_store
 from etcd_backup.cli.lookup import folder_of
 from etcd_backup.errors import InputError
 from etcd_backup.formats.layout import BackupPath, checked_path, checked_segment
+from etcd_backup.formats.timeline import StreamPath
 
 if TYPE_CHECKING:
     from etcd_backup.cli.console import Console
@@ -22,11 +24,20 @@ if TYPE_CHECKING:
 @command
 @with_store
 @click.argument("path")
-@click.option("--force", is_flag=True, help="Also if it is the newest verified backup of its cluster.")
-def delete(console: Console, store: Store, path: str, *, force: bool) -> None:
+@click.option("--force", is_flag=True, help="Also if it is the newest verified backup, or a running stream.")
+@click.option("--stream", is_flag=True, help="Delete the change stream of CLUSTER/UID instead, and no backup.")
+def delete(console: Console, store: Store, path: str, *, force: bool, stream: bool) -> None:
     """Delete one backup, which PATH names in full."""
     from etcd_backup.commands import prune as pruning
+    from etcd_backup.commands.streams import delete_stream
 
+    if stream:
+        cluster, _, uid = folder_of(path).rpartition("/")
+        if not cluster:
+            raise InputError("--stream needs the cluster's UID: write PATH as CLUSTER/UID")
+        count = delete_stream(store, StreamPath(cluster, uid), force=force)
+        console.result({"deletedSegments": count}, f"Deleted the change stream of {cluster}/{uid}: {count} segments")
+        return
     backup = pruning.delete(store, folder_of(path), force=force)
     console.result({"deleted": [str(backup.path)]}, f"Deleted {backup.path}")
 
@@ -44,6 +55,7 @@ def delete(console: Console, store: Store, path: str, *, force: bool) -> None:
     ),
     click.option("--keep-all", is_flag=True, help="Keep all but those that were saved with --keep, after that time."),
     click.option("--keep-path", multiple=True, help="Keep the backup with this whole path, whatever the policy."),
+    click.option("--window", help="Keep every moment of this time restorable. Default: the --window of `stream`."),
     click.option("--audit", help="First check that a restore would take the backup of this name, and the others."),
     click.option("--dry-run", is_flag=True, help="Only show what would be deleted."),
 )
@@ -55,18 +67,20 @@ def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run:
     from etcd_backup.commands import prune as pruning
 
     keep_path, newest = keep.pop("keep_path"), keep.pop("audit")
+    window = None if (text := keep.pop("window")) is None else options.window(text)
     if newest is not None:
         _audit(console, store, folder_of(path), checked_segment(newest, what="--audit"))
     counts = {name.removeprefix("keep_"): count for name, count in keep.items()}
     policy = Policy(last=sys.maxsize) if keep_all else Policy(**counts)
     keep_paths = [checked_path(each.strip("/"), what="--keep-path") for each in keep_path]
-    pruned = pruning.prune(store, folder_of(path), policy, dry_run=dry_run, keep_paths=keep_paths)
+    pruned = pruning.prune(store, folder_of(path), policy, dry_run=dry_run, keep_paths=keep_paths, window=window)
     document = {
         "dryRun": dry_run,
         "deleted": [str(backup) for backup in pruned.backups],
         "expired": [str(backup) for backup in pruned.expired],
         "leftovers": list(pruned.leftovers),
         "unfinishedUploads": list(pruned.uploads),
+        "deletedSegments": pruned.segments,
         "kept": list(pruned.kept),
         "warnings": list(pruned.warnings),
     }
@@ -74,6 +88,7 @@ def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run:
         console.note(f"Warning: {warning}")
     verb = "Would delete" if dry_run else "Deleted"
     lines = [f"{verb} {found}" for found in (*pruned.backups, *pruned.leftovers, *pruned.uploads)]
+    lines += [f"{verb} {pruned.segments} segments of the change stream"] if pruned.segments else []
     lines += [f"Expired, and deleted in a few hours: {found}" for found in pruned.expired]
     console.result(document, "\n".join([*lines, f"Backups kept: {len(pruned.kept)}"]))
 

@@ -27,16 +27,28 @@ if TYPE_CHECKING:
 @command
 @with_store
 @click.argument("path", default="")
-def list_(console: Console, store: Store, path: str) -> None:
-    """List backups, newest first: all, or those below PATH."""
-    backups, _ = read_catalog(store, folder_of(path))
+@click.option("--streams/--no-streams", default=True, help="Also list change streams, which reads all their names.")
+def list_(console: Console, store: Store, path: str, *, streams: bool) -> None:
+    """List backups, newest first, and the windows of change streams: all, or those below PATH."""
+    from etcd_backup.commands.streams import list_streams
+
+    backups, listing = read_catalog(store, folder_of(path))
     require_any_manifest(backups)
     for backup in backups:
         if backup.unreadable is not None:
             console.note(f"Warning: {backup.path} can't be read: {backup.unreadable}")
     header = ("PATH", "CREATED (UTC)", "REVISION", "SIZE", "STORED", "STATE")
     text = table(header, [_row(backup) for backup in backups]) if backups else "There are no backups."
-    console.result({"backups": [document_of(backup) for backup in backups]}, text)
+    found = list_streams(store, folder_of(path), backups, listing) if streams else []
+    for stream in found:
+        if stream["problem"]:
+            console.note(f"Warning: {stream['problem']}")
+    if found:
+        columns = ("STREAM", "FROM", "UNTIL", "REVISIONS", "STORED")
+        text += "\n\n" + table(columns, [row for stream in found for row in _stream_rows(stream)])
+    console.result(
+        {"backups": [document_of(backup) for backup in backups], **({"streams": found} if found else {})}, text
+    )
 
 
 @command
@@ -116,6 +128,15 @@ def _row(backup: Backup) -> tuple[str, ...]:
         size(manifest.data.size),
         backup.state.value,
     )
+
+
+def _stream_rows(stream: dict[str, Any]) -> list[tuple[str, ...]]:
+    """A row for each window."""
+    windows = [
+        (each["fromTime"], each["untilTime"], f"{each['fromRevision']} to {each['untilRevision']}")
+        for each in stream["windows"]
+    ] or [("no base backup", "", "")]
+    return [(stream["path"], *each, "" if index else size(stream["sizeBytes"])) for index, each in enumerate(windows)]
 
 
 def _lines(document: dict[str, Any], indent: str = "") -> list[str]:

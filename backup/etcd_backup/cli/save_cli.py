@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
@@ -13,7 +14,7 @@ from etcd_backup.cli.command import FILE, FOLDER, combined, command, timeout_opt
 from etcd_backup.cli.common_options import RESTORE_OPTIONS, with_etcd, with_store
 from etcd_backup.cli.console import Console, size
 from etcd_backup.cli.results import document_of, served
-from etcd_backup.cli.verify_cli import record_test, restore_and_record, unrestorable
+from etcd_backup.cli.verify_cli import record_test, restore_and_record, show_stream_test, unrestorable
 from etcd_backup.codecs import new_identity
 from etcd_backup.errors import (
     BackupError,
@@ -56,6 +57,7 @@ if TYPE_CHECKING:
 def save(console: Console, store: Store, access: Access, cluster: str, **values: Any) -> None:
     """Save etcd as a new backup of CLUSTER, such as `orders` or `shop/orders`."""
     from etcd_backup.commands import save as saving
+    from etcd_backup.commands.verify_stream import Sample
 
     keep, uid = values["keep"], values["uid"]
     request = saving.Request(
@@ -77,8 +79,12 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
         unique_name=values["unique_name"],
         inherit=values["inherit"],
     )
-    with console.progress("Saving") as progress:
-        saved = saving.save(store, access, request, progress)
+    with ExitStack() as stack:
+        sample = request.reader and stack.enter_context(Sample(store, access, request.cluster, uid, request.reader))
+        with console.progress("Saving") as progress:
+            saved = saving.save(store, access, request, progress)
+        work = values["prepare"] or values["folder"]
+        stream_test = sample.run(saved.manifest, work, timeout=request.timeout) if sample and saved.created else None
     manifest, test = saved.manifest, None
     text = f"{manifest.path} exists already: {'it was not saved again' if values['verify'] else 'nothing was done'}"
     if saved.created:
@@ -95,6 +101,8 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
             raise
         text += f"\n{served(test)}"
     console.result({**document_of(Backup(manifest.path, manifest, test)), "created": saved.created}, text)
+    if stream_test:
+        show_stream_test(console, store, manifest, stream_test, record=True)
     if values["prepare"]:
         _prepare(console, store, saved, request.reader, values["prepare"], timeout=request.timeout)
 

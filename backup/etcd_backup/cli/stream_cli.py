@@ -56,7 +56,7 @@ def stream(console: Console, store: Store, cluster: str, **values: Any) -> None:
         raise InputError(f"--interval {values['interval']} is too long: use a value from 1s to 1m")
     if len(epoch) > _LONGEST_EPOCH or not epoch.isprintable():
         raise InputError(f"--epoch can't be used: write at most {_LONGEST_EPOCH} printable characters")
-    window = int(options.duration(values["window"]).total_seconds())
+    window = int(options.window(values["window"]).total_seconds())
     recipients = options.recipients(values["recipients"], values["recipients_file"])
     parse_recipients(recipients)
     cluster, access = checked_path(cluster, what="the cluster"), access_from(values)

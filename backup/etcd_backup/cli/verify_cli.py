@@ -15,6 +15,7 @@ from etcd_backup.cli.lookup import chosen_backup, readable
 from etcd_backup.cli.results import document_of, served
 from etcd_backup.errors import (
     DamagedError,
+    StoreError,
 )
 
 if TYPE_CHECKING:
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from etcd_backup.cli.console import Console
     from etcd_backup.formats.manifest import Manifest, RestoreTest
     from etcd_backup.store.s3 import Store
+    from etcd_operator.agent_api.stream import StreamTest
 
 
 @command
@@ -38,10 +40,20 @@ def verify(console: Console, store: Store, path: str, **values: Any) -> None:
     """Restore a backup here to prove that it works.
 
     This starts etcd on the restored data, lets it read everything, and stores the result next to the backup.
+    If the cluster has a change stream, it tests that, too.
     """
-    manifest = readable(chosen_backup(console, store, path))
-    test = restore_and_record(console, store, manifest, identities_in(values["identity"]), values)
+    from etcd_backup.commands.verify_stream import with_key
+    from etcd_backup.etcd.restored_etcd import Programs
+
+    deadline = time.monotonic() + options.duration(values["timeout"]).total_seconds()
+    manifest, identities = readable(chosen_backup(console, store, path)), identities_in(values["identity"])
+    test = restore_and_record(console, store, manifest, identities, values)
     console.result(document_of(Backup(manifest.path, manifest, test)), f"{manifest.path}\n{served(test)}")
+    programs = Programs(values["etcd"], values["etcdutl"], deadline)
+    if stream_test := with_key(store, manifest, identities, programs, values["folder"]):
+        show_stream_test(console, store, manifest, stream_test, record=values["record"])
+        if not stream_test.passed:
+            raise DamagedError(f"the backup is sound, but not its change stream: {stream_test.message}")
 
 
 @command
@@ -100,6 +112,20 @@ def record_test(console: Console, store: Store, manifest: Manifest, test: Restor
         )
     if not test.passed:
         raise unrestorable(manifest, test)
+
+
+def show_stream_test(console: Console, store: Store, manifest: Manifest, test: StreamTest, *, record: bool) -> None:
+    """Add the test of the change stream to the result, and store it next to the stream."""
+    from etcd_backup.commands import verify_stream
+
+    outcome = test.message or f"{test.revisions} revisions were applied and checked"
+    text = f"The change stream has {'passed' if test.passed else 'failed'} its test: {outcome}"
+    console.result({"streamTest": test.to_json()}, text)
+    if record:
+        try:
+            verify_stream.record(store, manifest, test)
+        except StoreError as error:
+            console.note(f"Warning: the test of the change stream can't be stored: {error}")
 
 
 def unrestorable(manifest: Manifest, test: RestoreTest) -> DamagedError:

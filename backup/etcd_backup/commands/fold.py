@@ -8,17 +8,14 @@ from __future__ import annotations
 
 import struct
 import tempfile
-from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from google.protobuf.message import DecodeError
-
 from etcd_backup.catalog.revisions import read_revisions
 from etcd_backup.commands.fetch import fetch, local_errors, new_file
 from etcd_backup.errors import DamagedError
-from etcd_backup.formats.bbolt import read_contents
+from etcd_backup.formats.bbolt import TOMBSTONE, read_contents, reading_rows
 from etcd_backup.formats.bbolt_writer import write_snapshot
 from etcd_operator.etcd import pages
 from etcd_operator.etcd.rpc_pb2 import Event, KeyValue, Lease
@@ -37,7 +34,6 @@ UNKNOWN_LEASE = 60
 
 _ROW = struct.Struct(">QcQ")  # revision, "_", position in the revision
 _LEASE_ID = struct.Struct(">q")
-TOMBSTONE = b"t"
 
 
 def fetch_target(
@@ -150,12 +146,3 @@ class Fold:
 
 def _value(event: Event) -> bytes:
     return (KeyValue(key=event.kv.key) if event.type == Event.DELETE else event.kv).SerializeToString()
-
-
-@contextmanager
-def reading_rows() -> Iterator[None]:
-    """Turn a failure to read the rows of a snapshot into DamagedError."""
-    try:
-        yield
-    except (pages.PagesError, DecodeError, *pages.MALFORMED) as error:
-        raise DamagedError(f"the snapshot is not a valid etcd database: {error}") from error

@@ -8,9 +8,13 @@ from typing import TYPE_CHECKING
 
 from etcd_backup.catalog.listing import Backup, State, not_replaced, read_catalog, require_any_manifest
 from etcd_backup.catalog.retention import Policy, expired
+from etcd_backup.catalog.stream_retention import StreamPlan, plan_stream
+from etcd_backup.catalog.streams import scan_segments, timelines_if_allowed
+from etcd_backup.commands.streams import delete_segments
 from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, RejectedError, StoreError
 from etcd_backup.formats.layout import EXPIRED, MANIFEST, RESTORE_TEST, BackupPath, split_key
 from etcd_backup.formats.manifest import read_manifest
+from etcd_backup.formats.timeline import StreamPath
 from etcd_operator.agent_api.retention import GRACE_HOURS
 
 if TYPE_CHECKING:
@@ -29,7 +33,7 @@ class Pruned:
     """What was deleted, or with a dry run would be: backups, other objects by key, and unfinished uploads by key.
 
     `expired` are backups that will be deleted later. `kept` are the names of those that stay, newest first.
-    `warnings` say what was left alone because the store doesn't show it.
+    `warnings` say what was left alone because the store doesn't show it. `segments` counts those of the stream.
     """
 
     backups: tuple[BackupPath, ...]
@@ -38,13 +42,23 @@ class Pruned:
     uploads: tuple[str, ...]
     kept: tuple[str, ...]
     warnings: tuple[str, ...] = ()
+    segments: int = 0
 
 
-def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths: Collection[str] = ()) -> Pruned:
+def prune(
+    store: Store,
+    path: str,
+    policy: Policy,
+    *,
+    dry_run: bool,
+    keep_paths: Collection[str] = (),
+    window: timedelta | None = None,
+) -> Pruned:
     """Delete the backups of one cluster that `policy` doesn't keep, and what earlier runs and failed saves left there.
 
     A backup is only marked at first, so that a restore that has begun can finish. Hours later its manifest is deleted,
-    and its data with the next run. The backups at `keep_paths` stay in any case.
+    and its data with the next run. The backups at `keep_paths` stay in any case. So do those that the change stream
+    needs for its `window`, which is by default that of its streamer.
 
     Raises NotFoundError if there is nothing at `path`, and RefusedError if the path fits several clusters.
     """
@@ -57,6 +71,9 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
     if len(clusters) > 1 or not f"{clusters[0]}/".startswith(f"{path}/"):
         raise RefusedError(f"{path} is not exactly one cluster: name one of {', '.join(clusters)}")
     unneeded = [backup for backup in expired(backups, policy, listing.time) if str(backup) not in keep_paths]
+    stream_path = StreamPath(ours[0].cluster, ours[0].uid)
+    stream = _plan_stream(store, stream_path, backups, window, listing, keep_paths)
+    unneeded = [backup for backup in unneeded if backup not in stream.bases]
     unreadable = {backup.path for backup in backups if backup.unreadable}  # each may be the newest verified one
     doubtful = _doubtful(backups)
     unneeded = [] if doubtful else [backup for backup in unneeded if backup not in unreadable]
@@ -90,6 +107,7 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
             store.delete(key)
         for key, upload, _ in uploads:
             store.abort_upload(key, upload)
+        _prune_stream(store, stream_path, stream)
     return Pruned(
         backups=tuple(to_delete),
         expired=tuple(backup for backup in unneeded if backup not in to_delete),
@@ -97,7 +115,28 @@ def prune(store: Store, path: str, policy: Policy, *, dry_run: bool, keep_paths:
         uploads=tuple(key for key, _, _ in uploads),
         kept=tuple(backup.path.name for backup in backups if backup.path not in unneeded),
         warnings=tuple(warnings),
+        segments=len(stream.segments),
     )
+
+
+def _plan_stream(
+    store: Store,
+    path: StreamPath,
+    backups: Sequence[Backup],
+    window: timedelta | None,
+    listing: Listing,
+    keep_paths: Collection[str],
+) -> StreamPlan:
+    if not (timelines := timelines_if_allowed(store, path, backups)):
+        return StreamPlan()
+    stream = {each: list(scan_segments(store, path, each.id)) for each in timelines}
+    return plan_stream(stream, backups, window or timedelta(seconds=timelines[-1].window), listing.time, keep_paths)
+
+
+def _prune_stream(store: Store, path: StreamPath, plan: StreamPlan) -> None:
+    delete_segments(store, plan.segments)
+    for timeline in plan.timelines:
+        store.delete(path.key(timeline.file))
 
 
 def _doubtful(backups: Sequence[Backup]) -> list[BackupPath]:

@@ -11,6 +11,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, BinaryIO
 
+from google.protobuf.message import DecodeError
+
 from etcd_backup.errors import DamagedError
 from etcd_operator.etcd import pages
 from etcd_operator.etcd.pages import (
@@ -42,6 +44,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 _REVISION_KEYS = (17, 18)  # sizes: main revision, "_", sub-revision, and "t" for a deletion
+TOMBSTONE = b"t"
 _LAST_KEY_OF_META = b"term"
 
 
@@ -91,6 +94,15 @@ def _as_damage() -> Iterator[None]:
         yield
     except PagesError as error:
         raise DamagedError(str(error)) from error
+
+
+@contextmanager
+def reading_rows() -> Iterator[None]:
+    """Turn a failure to read the rows of a snapshot into DamagedError."""
+    try:
+        yield
+    except (PagesError, DecodeError, *MALFORMED) as error:
+        raise DamagedError(f"the snapshot is not a valid etcd database: {error}") from error
 
 
 @_as_damage()

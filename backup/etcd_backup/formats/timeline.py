@@ -18,6 +18,9 @@ TIMELINES = "timelines"
 TEST_REQUEST = "test-request"
 TEST_RESULT = "test-result.json"
 
+LONGEST_WINDOW = 100 * 365 * 24 * 3600
+"""Seconds. Calculations with more can overflow."""
+
 _DESCRIPTION = re.compile(rf"{TIMELINES}/([0-9a-f]{{16}})\.json")
 
 
@@ -79,6 +82,13 @@ class Timeline:
         return f"{json.dumps(document, indent=2)}\n".encode()
 
 
+def split_key(key: str) -> tuple[StreamPath, str] | None:
+    """Return the stream to which a key belongs, and the rest of the key; None for any other object."""
+    above, found, below = f"/{key}".partition(f"/{STREAMS}/")
+    name, uid, file = (*below.split("/", 2), "", "")[:3]
+    return (StreamPath(f"{above}/{name}"[1:], uid), file) if found and file else None
+
+
 def described_id(file: str) -> str | None:
     """Return the ID of the timeline that a file in a stream's folder describes; None for any other file."""
     found = _DESCRIPTION.fullmatch(file)
@@ -100,5 +110,5 @@ def read_timeline(content: bytes, path: StreamPath, expected: str) -> Timeline:
         cluster_id=document.get("clusterID", str),
         epoch=document.get("epoch", str),
         salt=document.get("salt", str),
-        window=document.get("windowSeconds", int),
+        window=min(document.get("windowSeconds", int), LONGEST_WINDOW),
     )

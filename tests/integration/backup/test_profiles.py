@@ -13,6 +13,7 @@ from e2e.support.store_profiles import PROFILES, Profile, stores_of_the_guide
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
 from tests.integration.backup.clock import await_next_second
+from tests.integration.backup.streams import Streamed
 from tests.integration.backup.test_prune import DAYS, add, names
 from tests.unit.backup.backups import manifest
 
@@ -49,6 +50,22 @@ def test_backups_are_saved_tested_fetched_pruned_and_deleted(name, server, proxy
     assert succeed("prune", cluster, "--keep-last=1")["leftovers"] == [old.path.key(old.data.file)]
     succeed("delete", path, "--force")
     assert bucket.list(f"eu/{cluster}").objects == ()
+
+
+@pytest.mark.parametrize("name", stores_of_the_guide())
+def test_a_stream_needs_no_other_permissions(name, server, proxy, etcd, tmp_path):
+    bucket, cluster = Store(Location(server.bucket, "", server.url)), f"shop/{uuid.uuid4().hex}"
+    proxy.profile = PROFILES[name](exists=lambda key: bucket.stat(key) is not None)
+    with Streamed(Location(server.bucket, "eu", proxy.url), tmp_path, etcd.options()) as agent:
+        agent.options[0] = cluster
+        streamer = agent.begin()
+        revision = json.loads(etcd.ctl("put", "streamed", "value", "-w=json"))["header"]["revision"]
+        assert streamer.reach(revision).store_error == ""
+        assert streamer.stop() == 0
+        assert agent.fetch(path=cluster).document["revision"] == revision
+        assert agent.run("list", cluster).document["streams"][0]["windows"][0]["untilRevision"] == revision
+        assert agent.run("prune", cluster, "--keep-last=1").exit_code == 0
+        assert agent.run("delete", "--stream", f"{cluster}/u1").exit_code == 0
 
 
 @pytest.mark.parametrize("refusal", [KMS, ARCHIVED], ids=["KMS", "archived"])

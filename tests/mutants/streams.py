@@ -1,0 +1,54 @@
+"""Guards without which a restore from the change stream could have wrong data, or a window could be lost."""
+
+from tests.mutants.mutation import mutations
+
+ALL = (
+    *mutations(
+        "../backup/etcd_backup/formats/segment.py",
+        (
+            "a segment of another timeline is refused",
+            "if not content.startswith(expected, len(_MAGIC) + 1):",
+            "if False:",
+        ),
+    ),
+    *mutations(
+        "../backup/etcd_backup/catalog/revisions.py",
+        ("no segment is skipped", "if segment.name.first > last + 1:", "if False:"),
+        ("the segments reach the target", "if last < until:", "if False:"),
+        ("overlapping segments agree", "if seen.setdefault(number, found) != found:", "if False:"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/catalog/streams.py",
+        ("a base is of its window's timeline", " and each.link.timeline == timeline and run.has", " and run.has"),
+        ("a backup from within a gap is no base", " and run.has(each.link.revision))", ")"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/catalog/targets.py",
+        ("the latest write isn't one before a gap", " and view.windows[-1].run == view.runs[-1] else", " else"),
+        ("a revision that was caught up has no time", "elif entry.live and marked", "elif marked"),
+        ("a revision of two timelines is refused", "if len(fitting) > 1:", "if False:"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/catalog/stream_retention.py",
+        ("the newest writes outlast the window", "if is_tip or pinned or ended", "if pinned or ended"),
+        ("the segments of a running restore stay", "if is_tip or pinned or ended", "if is_tip or ended"),
+        ("segments stay while a base may be unreadable", "if not any(each.unreadable for each in backups)", "if True"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/commands/prune.py",
+        ("the base of a window isn't pruned", " if backup not in stream.bases]", "]"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/commands/fold.py",
+        ("a base of another history isn't folded", "not last_rows.items() <= self._shared.items()", "False"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/streamer/continuity.py",
+        ("a timeline goes on only with the same data", "if known.digest in found:", "if True:"),
+        ("a rollback begins a timeline", ' if head < known.last else ""', ' if False else ""'),
+    ),
+    *mutations(
+        "../backup/etcd_backup/streamer/recorder.py",
+        ("a mark waits for its revision", " and self._pending[0].revision <= self.last:", ":"),
+    ),
+)
