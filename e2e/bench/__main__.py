@@ -17,10 +17,12 @@ from e2e.bench import (
     plugin,
     report,
     restore,
+    restore_to_time,
     rolls,
     rotate_ca,
     rotate_user,
     scale,
+    stream,
 )
 from e2e.bench.backups import LocalScenario
 from e2e.bench.harness import Bench, Scenario
@@ -60,6 +62,8 @@ SCENARIOS: dict[str, Scenario | LocalScenario] = {
     "fetch": backups.FETCH,
     "backup-under-load": backups.UNDER_LOAD,
     "backup-slow-store": backups.SLOW_STORE,
+    "stream": stream.STREAM,
+    "restore-to-time": restore_to_time.SCENARIO,
 }
 
 FAILURES = (AssertionError, KubeError, LocalClusterError, NotMeasuredError)

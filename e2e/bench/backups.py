@@ -135,7 +135,8 @@ class Setup:
 
 
 @contextmanager
-def _setup(mib: int = SIZE) -> Iterator[Setup]:
+def new_setup(mib: int = SIZE) -> Iterator[Setup]:
+    """Run a store, and an etcd with so many MiB of documents."""
     os.environ |= {"AWS_ACCESS_KEY_ID": seaweedfs.ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": seaweedfs.SECRET_KEY}
     with tempfile.TemporaryDirectory(prefix="backup-bench-") as name:
         folder = Path(name)
@@ -162,13 +163,14 @@ def fill(etcd: etcd_process.Cluster, mib: int, *, present: int = 0) -> None:
                 response_deserializer=rpc_pb2.PutResponse.FromString,
             )
             for number in range(present * MIB // _DOCUMENT + writer, mib * MIB // _DOCUMENT, _WRITERS):
-                put(rpc_pb2.PutRequest(key=f"/documents/{number:07}".encode(), value=_document()), timeout=60)
+                put(rpc_pb2.PutRequest(key=f"/documents/{number:07}".encode(), value=new_document()), timeout=60)
 
     with ThreadPoolExecutor(_WRITERS) as pool:
         list(pool.map(write, range(_WRITERS)))
 
 
-def _document() -> bytes:
+def new_document() -> bytes:
+    """Return 16 KiB that compress to half."""
     random = secrets.token_hex(16 * len(_FIELDS))
     fields = (f'{name}{random[32 * number :][:32]}",' for number, name in enumerate(_FIELDS))
     return "".join(fields).encode()[:_DOCUMENT]
@@ -176,7 +178,7 @@ def _document() -> bytes:
 
 def _backup(runs: int) -> Result:
     ours, baseline = list[Run](), list[Run]()
-    with _setup(SMALL) as setup:
+    with new_setup(SMALL) as setup:
         small = setup.save("small", ENCRYPTED)
         fill(setup.etcd, SIZE, present=SMALL)
         client, file = setup.client(), setup.folder / "snapshot.db"
@@ -204,9 +206,9 @@ def _backup(runs: int) -> Result:
 
 def _fetch(runs: int) -> Result:
     ours, baseline = list[Run](), list[Run]()
-    with _setup() as setup:
+    with new_setup() as setup:
         client, file, key = setup.client(), setup.folder / "snapshot.db", setup.folder / "key.txt"
-        public = _new_key(key)
+        public = new_key(key)
         saves = list[Run]()
         setup.etcdctl("snapshot", "save", file)
         client.upload_file(str(file), setup.store.bucket, "plain")
@@ -227,7 +229,7 @@ def _fetch(runs: int) -> Result:
 
 def _under_load(runs: int) -> Result:
     ours, baseline = list[Run](), list[Run]()
-    with _setup() as setup:
+    with new_setup() as setup:
         endpoint = Endpoint("m0", setup.etcd.endpoints[0].removeprefix("http://"), None)
         for number in range(runs):
             with _load(endpoint) as writer:
@@ -247,7 +249,7 @@ def _under_load(runs: int) -> Result:
 def _slow_store(runs: int) -> Result:
     """Save to a store that accepts one byte per second. Meanwhile etcd can't reuse pages of its database."""
     ours, baseline = list[Run](), list[Run]()
-    with _setup() as setup, store_faults.between(int(str(setup.store.endpoint_url).rpartition(":")[2])) as proxy:
+    with new_setup() as setup, store_faults.between(int(str(setup.store.endpoint_url).rpartition(":")[2])) as proxy:
         endpoint = Endpoint("m0", setup.etcd.endpoints[0].removeprefix("http://"), None)
         slow = replace(setup, store=replace(setup.store, endpoint_url=f"http://127.0.0.1:{proxy.port}"))
         for number in range(runs):
@@ -279,7 +281,7 @@ def _impact(writer: Writer) -> Run:
     return {"failed_writes": len(writer.failures), "write_gap_ms": round(writer.longest_gap() * 1000)}
 
 
-def _new_key(file: Path) -> str:
+def new_key(file: Path) -> str:
     """Write a private key for age, and return its public key."""
     identity = pyrage.x25519.Identity.generate()
     file.write_text(f"{identity}\n")
