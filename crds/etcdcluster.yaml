@@ -1539,6 +1539,9 @@ spec:
                           type: boolean
                         confirmBy: {type: string, format: date-time, description: When the rotation will continue even without confirmation.}
                         message: {type: string, description: What happens in this stage.}
+                operatorImage:
+                  description: The operator's image, in which the kubectl plugin reads the history of keys.
+                  type: string
                 lastKnownRevision:
                   description: |-
                     The highest revision that the operator has seen. Only set while the cluster has no quorum.

@@ -1870,6 +1870,9 @@ spec:
                           type: boolean
                         confirmBy: {type: string, format: date-time, description: When the rotation will continue even without confirmation.}
                         message: {type: string, description: What happens in this stage.}
+                operatorImage:
+                  description: The operator's image, in which the kubectl plugin reads the history of keys.
+                  type: string
                 lastKnownRevision:
                   description: |-
                     The highest revision that the operator has seen. Only set while the cluster has no quorum.
@@ -2568,6 +2571,198 @@ spec:
                       lastTransitionTime: {type: string, format: date-time}
 ---
 # Source: etcd-operator/templates/crds.yaml
+# The API of an EtcdRevert. docs/reference/etcdrevert.md describes it.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: etcdreverts.etcd-operator.dev
+  annotations:
+    helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  group: etcd-operator.dev
+  scope: Namespaced
+  names:
+    kind: EtcdRevert
+    listKind: EtcdRevertList
+    plural: etcdreverts
+    singular: etcdrevert
+    categories: [etcd-operator]
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      selectableFields:
+        - jsonPath: .spec.clusterName
+      additionalPrinterColumns:
+        - {name: Cluster, type: string, jsonPath: .spec.clusterName}
+        - {name: Phase, type: string, jsonPath: .status.phase}
+        - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+        - {name: Message, type: string, jsonPath: .status.message}
+      schema:
+        openAPIV3Schema:
+          description: |-
+            EtcdRevert puts a key or a prefix back as it was, while the cluster keeps serving. It never overwrites a write
+            that is newer than the mistake. Until it is confirmed, it only reports its plan. Deleting it stops it.
+          type: object
+          required: [spec]
+          properties:
+            apiVersion: {type: string}
+            kind: {type: string}
+            metadata: {type: object}
+            spec:
+              description: The keys and the mistake. Only confirmed and acceptGapUntil can change, until it is confirmed.
+              type: object
+              required: [clusterName, clusterID]
+              x-kubernetes-validations:
+                - rule: has(self.prefix) != has(self.key)
+                  message: set either prefix or key
+                - rule: "has(self.undo) ? !has(self.target) && !has(self.until) : has(self.target) && has(self.until)"
+                  message: >-
+                    set target.revision to the last revision before the mistake and until.revision to the last revision
+                    of the mistake, as `kubectl etcd history` shows them. To take a revert back, set only undo
+                - rule: "!has(self.target) || !has(self.until) || self.target.revision <= self.until.revision"
+                  message: until is the end of the mistake, so it can't be before target
+                - rule: "!oldSelf.confirmed || self == oldSelf"
+                  message: "a confirmed revert can't change: delete it to stop it, or create another EtcdRevert"
+                - rule: >-
+                    self.clusterName == oldSelf.clusterName && self.clusterID == oldSelf.clusterID &&
+                    (has(self.afterRollback) ? has(oldSelf.afterRollback) && self.afterRollback == oldSelf.afterRollback : !has(oldSelf.afterRollback)) &&
+                    (has(self.prefix) ? has(oldSelf.prefix) && self.prefix == oldSelf.prefix : !has(oldSelf.prefix)) &&
+                    (has(self.key) ? has(oldSelf.key) && self.key == oldSelf.key : !has(oldSelf.key)) &&
+                    (has(self.target) ? has(oldSelf.target) && self.target == oldSelf.target : !has(oldSelf.target)) &&
+                    (has(self.until) ? has(oldSelf.until) && self.until == oldSelf.until : !has(oldSelf.until)) &&
+                    (has(self.undo) ? has(oldSelf.undo) && self.undo == oldSelf.undo : !has(oldSelf.undo)) &&
+                    (has(self.backup) ? has(oldSelf.backup) && self.backup == oldSelf.backup : !has(oldSelf.backup))
+                  message: "only confirmed and acceptGapUntil can change: create another EtcdRevert"
+              properties:
+                clusterName:
+                  description: The EtcdCluster in the same namespace.
+                  type: string
+                  minLength: 1
+                  maxLength: 52
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[a-z0-9.-]+$')
+                      message: use the name of an EtcdCluster in this namespace, in lower case and without the namespace
+                clusterID:
+                  description: |-
+                    status.clusterID of the EtcdCluster. A restore changes it, because revisions then mean other writes.
+                  type: string
+                  maxLength: 64
+                  x-kubernetes-validations:
+                    - rule: self.matches('^[0-9a-f]{1,16}$')
+                      message: >-
+                        use etcd's cluster ID in lower case hexadecimal digits, as in status.clusterID of the
+                        EtcdCluster, such as "3a57933972cb5131"
+                afterRollback:
+                  description: |-
+                    status.membership.rollback.since of the EtcdCluster, if it has one. A rollback keeps the cluster ID,
+                    but revisions then mean other writes.
+                  type: string
+                  minLength: 1
+                  maxLength: 64
+                prefix:
+                  description: The keys that begin with this. Write any byte as \xff, and a backslash as \\.
+                  type: string
+                  maxLength: 4096
+                  x-kubernetes-validations: &key
+                    - rule: size(self) > 0
+                      message: it is empty. To replace all keys, use an EtcdRestore
+                    - rule: self.matches(r'^([^\\\pC]|\\\\|\\x[0-9A-Fa-f]{2})*$')
+                      message: write a backslash as \\, and a line break or another invisible character as bytes, such as \x0a
+                    - rule: self == self.trim()
+                      message: remove the space at its beginning or end, or write it as \x20
+                key:
+                  description: A single key, written like a prefix.
+                  type: string
+                  maxLength: 4096
+                  x-kubernetes-validations: *key
+                target:
+                  description: The state to go back to.
+                  type: object
+                  required: [revision]
+                  properties:
+                    revision: {type: integer, format: int64, minimum: 1, description: The last revision before the mistake.}
+                until:
+                  description: The end of the mistake. Keys that were written later are skipped.
+                  type: object
+                  required: [revision]
+                  properties:
+                    revision: {type: integer, format: int64, minimum: 1, description: The last revision of the mistake.}
+                undo:
+                  description: |-
+                    Instead of target and until: status.undo of an earlier EtcdRevert, to take that back. Only keys whose
+                    last write was made by that revert change.
+                  type: string
+                  maxLength: 32768
+                  x-kubernetes-validations:
+                    - rule: self.matches('^eJ[A-Za-z0-9_-]{8,}=*$')
+                      message: use the value of status.undo of the earlier EtcdRevert, not its name
+                backup:
+                  description: Where to look if etcd has compacted the target. Without it, only etcd's own history is used.
+                  type: object
+                  required: [storeName]
+                  properties:
+                    storeName:
+                      description: The EtcdBackupStore with the cluster's backups, in the same namespace.
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                    identitySecretName:
+                      description: The Secret with the private key of an encrypted store in identity.txt.
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                acceptGapUntil:
+                  description: |-
+                    status.gapUntil of the plan. It accepts that deletions up to this revision are unknown, so that keys
+                    which were deleted on purpose may come back.
+                  type: integer
+                  format: int64
+                  minimum: 1
+                confirmed:
+                  description: Whether the keys are written. Otherwise the status only shows the plan.
+                  type: boolean
+                  default: false
+            status:
+              description: The last state that the operator observed. It has no keys and no values.
+              type: object
+              properties:
+                phase: {type: string, description: "Waiting, Planning, Planned, Reverting, Complete or Failed."}
+                message: {type: string, description: "The result, what the revert is waiting for, or what failed and what to do."}
+                source: {type: string, description: Where the old values come from.}
+                keys:
+                  description: The numbers of keys in the plan, or in the result of the last attempt.
+                  type: object
+                  properties:
+                    create: {type: integer, format: int64, description: Keys that the mistake has deleted.}
+                    change: {type: integer, format: int64, description: Keys that the mistake has overwritten.}
+                    delete: {type: integer, format: int64, description: Keys that the mistake has created.}
+                    skippedNewer: {type: integer, format: int64, description: Keys that were written after the mistake.}
+                    skippedLeased: {type: integer, format: int64, description: Keys that have or had a lease.}
+                    alreadyBack: {type: integer, format: int64, description: Keys that a later write has already put back.}
+                gapUntil: {type: integer, format: int64, description: The revision up to which deletions are unknown.}
+                attempts: {type: integer, format: int32, description: The number of Jobs that were started to write the keys.}
+                undo: {type: string, description: "The revert's transactions, for spec.undo of another EtcdRevert."}
+                conditions:
+                  description: Complete, for kubectl wait.
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [type]
+                  items:
+                    type: object
+                    required: [type, status, reason, message, lastTransitionTime]
+                    properties:
+                      type: {type: string}
+                      status: {type: string, enum: ["True", "False", "Unknown"]}
+                      reason: {type: string}
+                      message: {type: string}
+                      observedGeneration: {type: integer, format: int64}
+                      lastTransitionTime: {type: string, format: date-time}
+---
+# Source: etcd-operator/templates/crds.yaml
 # The API of an EtcdUser. docs/reference/etcduser.md describes it.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -2737,14 +2932,14 @@ metadata:
     app.kubernetes.io/version: "0.3.0"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdrestores, etcdusers]
+    resources: [etcdclusters, etcdrestores, etcdreverts, etcdusers]
     verbs: [get, list, watch]
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/status, etcdrestores/status, etcdusers/status]
+    resources: [etcdclusters/status, etcdrestores/status, etcdreverts/status, etcdusers/status]
     verbs: [patch]
-  # Some distributions require this to create objects that an EtcdCluster or an EtcdBackup owns.
+  # Some distributions require this to create objects that an EtcdCluster, an EtcdBackup or an EtcdRevert owns.
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters/finalizers, etcdbackups/finalizers]
+    resources: [etcdclusters/finalizers, etcdbackups/finalizers, etcdreverts/finalizers]
     verbs: [update]
   - apiGroups: [etcd-operator.dev]
     resources: [etcdbackups]
@@ -2820,7 +3015,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups, etcdrestores, etcdusers, etcdclusters/scale]
+    resources: [etcdclusters, etcdbackups, etcdrestores, etcdreverts, etcdusers, etcdclusters/scale]
     verbs: [create, update, patch, delete, deletecollection]
 ---
 # Source: etcd-operator/templates/user-roles.yaml
@@ -2834,7 +3029,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
-    resources: [etcdclusters, etcdbackups, etcdrestores, etcdusers, etcdbackupstores, etcdclusters/scale]
+    resources: [etcdclusters, etcdbackups, etcdrestores, etcdreverts, etcdusers, etcdbackupstores, etcdclusters/scale]
     verbs: [get, list, watch]
 ---
 # Source: etcd-operator/templates/rbac.yaml

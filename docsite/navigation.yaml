@@ -17,6 +17,7 @@ nav:
   - Fix a problem:
       - runbooks/README.md
       - runbooks/Alerts.md
+      - runbooks/KeysDeleted.md
       - runbooks/ClusterLost.md
       - By reason:
           - runbooks/*.md

@@ -17,10 +17,12 @@ from typing import TYPE_CHECKING, Any
 import structlog
 
 from etcd_operator.api.certificates import DEFAULT_CLUSTER_DOMAIN
+from etcd_operator.api.revert import is_open
 from etcd_operator.cancellation import stop
 from etcd_operator.controllers.backup.reconciler import BackupReconciler
 from etcd_operator.controllers.cluster import ClusterReconciler
 from etcd_operator.controllers.restore.reconciler import RestoreReconciler
+from etcd_operator.controllers.revert.reconciler import RevertReconciler
 from etcd_operator.controllers.user import UserReconciler
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.kube.client import READ_TIMEOUT, connect
@@ -82,7 +84,7 @@ async def run(settings: Settings) -> None:
         async with serve(settings.http_port, registry=metrics.registry, ready=watching, alive=lease.competes):
             await _wait_for_definition(kube, settings)
             workers = _workers(kube, lease, ever, settings, metrics, identity)
-            for kind in (Kind.BACKUP, Kind.RESTORE, Kind.USER):
+            for kind in (Kind.BACKUP, Kind.RESTORE, Kind.REVERT, Kind.USER):
                 if not await _is_defined(kube, settings, kind):
                     del workers[kind]
             leading = asyncio.create_task(lead(lease, workers.values(), metrics), name="leadership")
@@ -137,8 +139,9 @@ async def _is_defined(kube: KubeClient, settings: Settings, kind: Kind) -> bool:
     try:
         await kube.list(kind, settings.namespaces[0] if settings.namespaces else None, limit=1)
     except KubeError as error:
-        if error.code == HTTPStatus.FORBIDDEN and kind is Kind.USER:
-            log.warning("EtcdUsers are forbidden: update the operator's role and restart the operator to use them")
+        if error.code == HTTPStatus.FORBIDDEN and kind in {Kind.USER, Kind.REVERT}:
+            hint = f"{name}s are forbidden: update the operator's role and restart the operator to use them"
+            log.warning(hint)
             return False
         if error.code == HTTPStatus.NOT_FOUND:
             hint = f"{name} is not defined: apply crds/{name.lower()}.yaml and restart the operator to use it"
@@ -177,6 +180,11 @@ def _workers(
     def restore(namespace: str, name: str) -> RestoreReconciler:
         return RestoreReconciler(kube=fenced, recorder=recorder, metrics=metrics, namespace=namespace, name=name)
 
+    def revert(namespace: str, name: str) -> RevertReconciler:
+        return RevertReconciler(
+            kube=fenced, recorder=recorder, metrics=metrics, agent=settings.start_check, namespace=namespace, name=name
+        )
+
     def user(namespace: str, name: str) -> UserReconciler:
         return UserReconciler(kube=fenced, recorder=recorder, metrics=metrics, namespace=namespace, name=name)
 
@@ -185,6 +193,7 @@ def _workers(
         Kind.CLUSTER: Workers(fenced, Kind.CLUSTER, start=cluster, retain_only=ever.retain_only, **common),
         Kind.BACKUP: Workers(fenced, Kind.BACKUP, start=backup, wanted=is_unfinished, resync=BACKUP_RESYNC, **common),
         Kind.RESTORE: Workers(fenced, Kind.RESTORE, start=restore, wanted=is_wanted, **common),
+        Kind.REVERT: Workers(fenced, Kind.REVERT, start=revert, wanted=is_open, **common),
         Kind.USER: Workers(fenced, Kind.USER, start=user, **common),
     }
 

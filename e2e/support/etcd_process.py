@@ -34,6 +34,7 @@ class Cluster:
     version: str
     endpoints: tuple[str, ...]
     certificates: Path | None = None
+    processes: tuple[subprocess.Popen[bytes], ...] = ()
 
     @property
     def access(self) -> Access:
@@ -88,7 +89,7 @@ def running(
         ]  # fmt: skip
         with (folder / f"m{number}.log").open("wb") as log:
             processes.append(subprocess.Popen(command, stdout=log, stderr=log, env={"PATH": os.defpath}))
-    cluster = Cluster(version, tuple(clients), folder if tls else None)
+    cluster = Cluster(version, tuple(clients), folder if tls else None, tuple(processes))
     try:
         _await_all(cluster)
         yield cluster

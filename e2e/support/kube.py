@@ -40,6 +40,7 @@ class Kind(Enum):
     BACKUP = Resource("etcd-operator.dev/v1alpha1", "EtcdBackup", "etcdbackups")
     STORE = Resource("etcd-operator.dev/v1alpha1", "EtcdBackupStore", "etcdbackupstores")
     RESTORE = Resource("etcd-operator.dev/v1alpha1", "EtcdRestore", "etcdrestores")
+    REVERT = Resource("etcd-operator.dev/v1alpha1", "EtcdRevert", "etcdreverts")
     USER = Resource("etcd-operator.dev/v1alpha1", "EtcdUser", "etcdusers")
     NETWORK_POLICY = Resource("networking.k8s.io/v1", "NetworkPolicy", "networkpolicies")
     JOB = Resource("batch/v1", "Job", "jobs")

@@ -33,3 +33,5 @@ class ErrorCode(StrEnum):
     WRONG_IDENTITY = "WrongIdentity"
     NAME_TAKEN = "NameTaken"
     NO_HASH = "NoHash"
+    COMPACTED = "Compacted"
+    GAP = "Gap"

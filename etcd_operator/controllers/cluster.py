@@ -119,6 +119,7 @@ class ClusterReconciler(Reconciler["Observation"]):
         except ConflictingPlansError as error:
             decision, steps = _nothing(observed, error), ()
         self.memory.learn(observed)
+        image = {"operatorImage": self.start_check.reference}
         return Decision(
             meta=observed.cluster.meta,
             saved=stored.cluster.status,
@@ -126,7 +127,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             blocked=decision.blocked,
             requeue_after=decision.requeue_after,
             status=lambda blocked: format1.document(
-                stored, document.build(observed, decision, blocked=blocked, memory=self.memory)
+                stored, document.build(observed, decision, blocked=blocked, memory=self.memory) | image
             ),
             events=lambda blocked: events.of_reconcile(observed.cluster, decision, blocked, warnings(observed)),
         )

@@ -29,6 +29,8 @@ REMEDIES: dict[str, str] = {
     ErrorCode.WRONG_RECIPIENT: f"put public keys (age1…) into encryption.recipients {_STORE}",
     ErrorCode.WRONG_IDENTITY: "name a Secret with its private key in identitySecretName",
     ErrorCode.NAME_TAKEN: "create an EtcdBackup with another name",
+    ErrorCode.COMPACTED: "to use the cluster's backups, create an EtcdRevert with backup.storeName",
+    ErrorCode.GAP: "to accept that, create an EtcdRevert with that revision in acceptGapUntil",
     ErrorCode.NO_HASH: "to restore it anyway, set skipHashCheck to true, next to its path",
 }
 """What to do about each error code, with the fields from which the operator sets the agent's options."""

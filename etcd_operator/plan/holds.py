@@ -44,6 +44,7 @@ class Operation(Enum):
     DELETE_CLAIM = "Delete a claim with data"
     BACK_UP = "Take or delete a backup"
     STREAM = "Upload the change stream"
+    REVERT = "Revert keys"
     ADMIT_CLIENTS = "Send clients to any member"
     ADMIT_SUSPECT = "Send clients to a member that was outvoted or not compared"
     ROTATE = "Start the rotation of a CA"
@@ -57,9 +58,12 @@ _SPREADS_DAMAGE = frozenset(
         Operation.CONVERT_DATA,
         Operation.DELETE_CLAIM,
         Operation.ADMIT_SUSPECT,
+        Operation.REVERT,
     }
 )
-_NEEDS_A_CLUSTER = frozenset({Operation.BACK_UP, Operation.STREAM, Operation.ADMIT_CLIENTS, Operation.ROTATE})
+_NEEDS_A_CLUSTER = frozenset(
+    {Operation.BACK_UP, Operation.STREAM, Operation.REVERT, Operation.ADMIT_CLIENTS, Operation.ROTATE}
+)
 
 FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
     # A restore needs a usable CA, so an expired one can be replaced. The rotation then waits for its restarts.
@@ -67,7 +71,8 @@ FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
     Emergency.DATA_DIFFERS: _SPREADS_DAMAGE | {Operation.BACK_UP, Operation.STREAM},
     # A backup compares its source with another member, and one member may stay in doubt for days.
     Emergency.DATA_IN_DOUBT: _SPREADS_DAMAGE,
-    Emergency.RESTORE_PREPARING: frozenset({Operation.ROTATE}),
+    # The restore would drop what a revert writes.
+    Emergency.RESTORE_PREPARING: frozenset({Operation.ROTATE, Operation.REVERT}),
     Emergency.RESTORE_STOPPED: frozenset(Operation),
     Emergency.RESTORE_STARTING: _NEEDS_A_CLUSTER | {Operation.DELETE_CLAIM},
     Emergency.FIRST_RESTORE: _NEEDS_A_CLUSTER,

@@ -23,6 +23,7 @@ class Kind(Enum):
     CLUSTER = Resource(API_VERSION, "EtcdCluster", "etcdclusters")
     BACKUP = Resource(API_VERSION, "EtcdBackup", "etcdbackups")
     RESTORE = Resource(API_VERSION, "EtcdRestore", "etcdrestores")
+    REVERT = Resource(API_VERSION, "EtcdRevert", "etcdreverts")
     STORE = Resource(API_VERSION, "EtcdBackupStore", "etcdbackupstores")
     USER = Resource(API_VERSION, "EtcdUser", "etcdusers")
     JOB = Resource("batch/v1", "Job", "jobs")

@@ -12,6 +12,7 @@ import kopf
 
 from etcd_operator.api import GROUP, VERSION
 from etcd_operator.api.backup import BackupPhase
+from etcd_operator.api.revert import is_open
 from etcd_operator.resources.backup_job import BACKUP
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CLUSTER
@@ -112,6 +113,8 @@ def _registry(workers: Mapping[Kind, Workers]) -> kopf.OperatorRegistry:
         _watch_backups(registry, workers)
     if Kind.RESTORE in workers:
         _watch_restores(registry, workers)
+    if Kind.REVERT in workers:
+        _watch_reverts(registry, workers)
     if Kind.USER in workers:
         _watch_users(registry, workers)
     return registry
@@ -145,6 +148,16 @@ def _watch_restores(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Work
 
     kopf.on.event(GROUP, VERSION, "etcdrestores", registry=registry)(restore_changed)
     kopf.on.event(GROUP, VERSION, "etcdclusters", registry=registry)(progressed)
+
+
+def _watch_reverts(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Workers]) -> None:
+    async def revert_changed(
+        namespace: str | None, name: str | None, body: kopf.Body, event: kopf.RawEvent, **_: Any
+    ) -> None:
+        if is_open(body):
+            _wake(workers, Kind.REVERT, namespace, name, event)
+
+    kopf.on.event(GROUP, VERSION, "etcdreverts", registry=registry)(revert_changed)
 
 
 def _watch_users(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Workers]) -> None:

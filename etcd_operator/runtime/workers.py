@@ -47,9 +47,6 @@ RESYNCS_PER_SECOND = 50.0
 Key = tuple[Kind, str, str]
 """Kind, namespace and name."""
 
-_LOGGED = {Kind.CLUSTER: "cluster", Kind.BACKUP: "backup", Kind.RESTORE: "restore", Kind.USER: "user"}
-"""The log field for the object's name."""
-
 log = structlog.get_logger()
 
 
@@ -162,7 +159,7 @@ class Workers:
             self._retain_only(uids)
 
     async def _run(self, namespace: str, name: str) -> None:
-        structlog.contextvars.bind_contextvars(namespace=namespace, **{_LOGGED[self._kind]: name})
+        structlog.contextvars.bind_contextvars(namespace=namespace, **{self._kind.name.lower(): name})
         reconciler = self._start(namespace, name)
         pause = FIRST_RETRY
         try:

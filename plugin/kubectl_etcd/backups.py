@@ -54,10 +54,10 @@ def usable(cluster: Json, backups: list[Json]) -> list[Json]:
     complete = (each for each in backups if each["status"].get("phase") == "Complete" and is_own(cluster, each))
     there = (each for each in complete if lost.isdisjoint({name_of(each), each["status"].get("path")}))
     good = (each for each in there if result_of(each) != "Failed" and "path" in each["status"])
-    return sorted(good, key=lambda each: each["status"].get("revision", 0) if _is_current(cluster, each) else -1)
+    return sorted(good, key=lambda each: each["status"].get("revision", 0) if is_current(cluster, each) else -1)
 
 
-def _is_current(cluster: Json, backup: Json) -> bool:
+def is_current(cluster: Json, backup: Json) -> bool:
     """Return whether the backup's revision is one of the cluster's. After a rollback, it may stand for other writes."""
     own, status = cluster.get("status", {}), backup["status"]
     if not is_own(cluster, backup) or status.get("clusterID") != own.get("clusterID"):
@@ -85,7 +85,7 @@ def _lost(backups: list[Json]) -> set[str]:
 def revisions_lost(health: Health, backup: Json) -> int | None:
     """Return how many revisions the cluster has beyond the backup; None if they can't be compared."""
     status = backup["status"]
-    same = _is_current(health.cluster, backup)
+    same = is_current(health.cluster, backup)
     if not same or health.revision is None or health.revision < status.get("revision", 0):
         return None
     return int(health.revision - status.get("revision", 0))

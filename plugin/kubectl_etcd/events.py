@@ -71,9 +71,10 @@ def timeline(kube: Kube, cluster: Json) -> list[Entry]:
         return found
 
     backups, restores = read("etcdbackups", clusters.naming), read("etcdrestores", clusters.naming)
+    requests = [*backups, *restores, *read("etcdreverts", clusters.naming)]
     events = read("events", lambda *_: kube.list("events", clusters.namespace_of(cluster)))
     entries = (
-        *(_of_event(each) for each in events if _concerns(each["involvedObject"], cluster, [*backups, *restores])),
+        *(_of_event(each) for each in events if _concerns(each["involvedObject"], cluster, requests)),
         *_of_cluster(cluster),
         *(entry for each in read("pods", clusters.labelled) for entry in _of_pod(each)),
         *(entry for each in (*backups, *restores) for entry in _of_request(each)),
@@ -89,7 +90,7 @@ def _concerns(about: Json, cluster: Json, requests: list[Json]) -> bool:
     kind, name = about.get("kind", ""), about.get("name", "")
     if kind in {"EtcdCluster", "PodDisruptionBudget"}:
         return bool(name == name_of(cluster))
-    if kind in {"EtcdBackup", "EtcdRestore"}:
+    if kind in {"EtcdBackup", "EtcdRestore", "EtcdRevert"}:
         return any(name == name_of(each) and kind == each["kind"] for each in requests)
     member = rf"{re.escape(name_of(cluster))}-([{SUFFIX_ALPHABET}]{{{SUFFIX_LENGTH}}}(-.+)?|restore)"
     return kind in {"Pod", "PersistentVolumeClaim"} and re.fullmatch(member, name) is not None

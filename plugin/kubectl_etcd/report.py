@@ -71,7 +71,7 @@ def _objects(kube: Kube, health: Health) -> dict[str, Callable[[], str]]:
     }
     for resource in ("pods", "persistentvolumeclaims", "services", "poddisruptionbudgets", "networkpolicies"):
         sources[resource] = partial(clusters.labelled, kube, resource, cluster)
-    for resource in ("etcdbackups", "etcdrestores", "etcdusers"):
+    for resource in ("etcdbackups", "etcdrestores", "etcdreverts", "etcdusers"):
         sources[resource] = partial(clusters.naming, kube, resource, cluster)
 
     def as_yaml(read: Callable[[], object]) -> str:

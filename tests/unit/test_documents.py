@@ -37,6 +37,7 @@ def test_each_runbook_is_for_an_existing_reason() -> None:
         "Alerts",
         "ChangeStream",
         "ClusterLost",
+        "KeysDeleted",
         *BlockReason,
         *WarningReason,
     }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from etcd_backup.cli import prune_cli, read_cli, save_cli, stream_cli, verify_cli, volume_cli
+from etcd_backup.cli import prune_cli, read_cli, revert_cli, save_cli, stream_cli, verify_cli, volume_cli
 from etcd_backup.cli.command import Commands
 
 
@@ -20,6 +20,6 @@ def app() -> None:
     """
 
 
-for _module in (save_cli, stream_cli, read_cli, verify_cli, prune_cli, volume_cli):
+for _module in (save_cli, stream_cli, read_cli, verify_cli, prune_cli, volume_cli, revert_cli):
     for _each in _module.COMMANDS:
         app.add_command(_each)

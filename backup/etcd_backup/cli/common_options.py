@@ -28,13 +28,16 @@ if TYPE_CHECKING:
     from etcd_backup.etcd.members import Access
 
 
-def with_store(function: Callable[..., None]) -> Any:
+def with_store(function: Callable[..., None], *, required: bool = True) -> Any:
     """Add the options that say where the backups are."""
 
     @functools.wraps(function)
     def run(console: Console, **values: Any) -> None:
         names = ("s3_endpoint", "s3_region", "s3_path_style", "s3_ca")
         endpoint, region, path_style, ca_file = (values.pop(name) for name in names)
+        if values["store"] is None:
+            function(console, **values)
+            return
         location = options.location(
             values.pop("store"), endpoint=endpoint, region=region, path_style=path_style, ca_file=ca_file
         )
@@ -42,7 +45,9 @@ def with_store(function: Callable[..., None]) -> Any:
         function(console, store=Store(location, deadline=time.monotonic() + limit), **values)
 
     add = combined(
-        click.option("--store", envvar="ETCD_BACKUP_STORE", required=True, help="s3://BUCKET or s3://BUCKET/PREFIX"),
+        click.option(
+            "--store", envvar="ETCD_BACKUP_STORE", required=required, help="s3://BUCKET or s3://BUCKET/PREFIX"
+        ),
         click.option(
             "--s3-endpoint",
             envvar=["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"],
@@ -57,6 +62,11 @@ def with_store(function: Callable[..., None]) -> Any:
         click.option("--s3-ca", type=FILE, envvar="AWS_CA_BUNDLE", help="File with the store's CA."),
     )
     return add(run)
+
+
+def with_optional_store(function: Callable[..., None]) -> Any:
+    """As `with_store`, but the store is None without --store."""
+    return with_store(function, required=False)
 
 
 def with_etcd(function: Callable[..., None]) -> Any:

@@ -21,8 +21,22 @@ if TYPE_CHECKING:
 
 _MIB = 1024 * 1024
 
-_LONG = frozenset({"context", "recipients", "deleted", "expired", "leftovers", "unfinishedUploads", "warnings"})
-"""Fields that the result file leaves out."""
+_LONG = frozenset(
+    {
+        "listed",
+        "events",
+        "changes",
+        "largest",
+        "context",
+        "recipients",
+        "deleted",
+        "expired",
+        "leftovers",
+        "unfinishedUploads",
+        "warnings",
+    }
+)
+"""Fields that the result file leaves out, because they are long or have keys."""
 
 _LONGEST_NOTE = 2000
 
@@ -85,6 +99,12 @@ class Console(AbstractContextManager["Console"]):
         """As `result`, for a command whose standard output is data: the text goes to standard error."""
         self._document |= document
         self.note(text)
+
+    def so_far(self, document: Mapping[str, Any]) -> None:
+        """Add to the result, and write the result file at once, in case the process is killed."""
+        self._document |= document
+        if self._result_file is not None:
+            self._result_file.write_bytes(_line(document))
 
     @property
     def is_json(self) -> bool:

@@ -33,14 +33,14 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 {{/* The operator's permissions in the namespaces that it watches. It uses each of these verbs. */}}
 {{- define "etcd-operator.rules" -}}
 - apiGroups: [etcd-operator.dev]
-  resources: [etcdclusters, etcdrestores, etcdusers]
+  resources: [etcdclusters, etcdrestores, etcdreverts, etcdusers]
   verbs: [get, list, watch]
 - apiGroups: [etcd-operator.dev]
-  resources: [etcdclusters/status, etcdrestores/status, etcdusers/status]
+  resources: [etcdclusters/status, etcdrestores/status, etcdreverts/status, etcdusers/status]
   verbs: [patch]
-# Some distributions require this to create objects that an EtcdCluster or an EtcdBackup owns.
+# Some distributions require this to create objects that an EtcdCluster, an EtcdBackup or an EtcdRevert owns.
 - apiGroups: [etcd-operator.dev]
-  resources: [etcdclusters/finalizers, etcdbackups/finalizers]
+  resources: [etcdclusters/finalizers, etcdbackups/finalizers, etcdreverts/finalizers]
   verbs: [update]
 - apiGroups: [etcd-operator.dev]
   resources: [etcdbackups]

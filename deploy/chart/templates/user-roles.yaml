@@ -1,6 +1,6 @@
 {{- /* Kubernetes adds these rules to its own roles view, edit and admin, which users have in their namespaces. */}}
 {{- if not .Values.watch.namespaces }}
-{{- $clusters := list "etcdclusters" "etcdbackups" "etcdrestores" "etcdusers" }}
+{{- $clusters := list "etcdclusters" "etcdbackups" "etcdrestores" "etcdreverts" "etcdusers" }}
 {{- $read := list "get" "list" "watch" }}
 {{- $write := list "create" "update" "patch" "delete" "deletecollection" }}
 {{- $roles := dict

@@ -4,18 +4,18 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.reports import Audit, Failure, RestoreTest, SavedBackup, kept_backups, read
 from etcd_operator.agent_api.restored import may_be_damage
 from etcd_operator.api.backup import BackupSpec, StoreSpec
-from etcd_operator.kube.errors import NotFound
 from etcd_operator.kube.port import Json
 from etcd_operator.observation import BackupJob, BackupObservation
 from etcd_operator.observe import parse
 from etcd_operator.observe.backups import backups_of
 from etcd_operator.observe.containers import container_error, report_of, unscheduled
+from etcd_operator.observe.jobs import find, why_not_started
 from etcd_operator.resources.backup_job import (
     BACKUP,
     CHECK,
@@ -40,8 +40,6 @@ if TYPE_CHECKING:
 _CRASHES = 3
 """How often etcd must have exited on the restored data before the backup counts as damaged."""
 
-_STARTS_WITHIN = timedelta(minutes=1)
-
 _TOO_LONG = "it took longer than backup.timeout allows"
 
 
@@ -63,20 +61,20 @@ async def observe_backup(kube: Kube, *, namespace: str, name: str, now: datetime
     if backup.finished:
         return observed
     raw, job = await asyncio.gather(
-        _find(kube, Kind.CLUSTER, namespace, spec.cluster_name),
-        _find(kube, Kind.JOB, namespace, job_name(name, backup.meta.uid)),
+        find(kube, Kind.CLUSTER, namespace, spec.cluster_name),
+        find(kube, Kind.JOB, namespace, job_name(name, backup.meta.uid)),
     )
     if job is not None:
         pods = await kube.list(Kind.POD, namespace, labels=f"{BACKUP}={backup.meta.uid}")
         found = parse_job(job, pods)
         if not (found.ended or found.error) and not any(parse.has_begun(pod.get("status", {})) for pod in pods):
-            found = replace(found, error=await _warning(kube, namespace, [job, *pods]) or _idle(job, pods, now))
+            found = replace(found, error=await why_not_started(kube, namespace, job, pods, now))
         observed = replace(observed, job=found)
     if raw is None:
         return observed
     cluster = parse.cluster(raw)
     settings, uid = cluster.spec.backup, cluster.meta.uid
-    store = None if settings is None else await _find(kube, Kind.STORE, namespace, settings.store_name)
+    store = None if settings is None else await find(kube, Kind.STORE, namespace, settings.store_name)
     jobs = await kube.list(Kind.JOB, namespace, labels=f"{BACKUP_OF}={uid}")
     needs_others = observed.job is None or observed.job.ended
     return replace(
@@ -87,38 +85,6 @@ async def observe_backup(kube: Kube, *, namespace: str, name: str, now: datetime
         running=tuple(_owners(each for each in jobs if _end(each) is None and _owner(each) != backup.meta.uid)),
         siblings=await backups_of(kube, namespace, spec.cluster_name, uid) if needs_others else (),
     )
-
-
-async def _warning(kube: Kube, namespace: str, objects: Iterable[Json]) -> str:
-    """Return the newest warning about these objects.
-
-    It is the only source for why a Job has no Pod, or a Pod no volume.
-    """
-    selectors = (f"involvedObject.uid={body['metadata']['uid']},type=Warning" for body in objects)
-    lists = await asyncio.gather(*(kube.list(Kind.CORE_EVENT, namespace, fields=fields) for fields in selectors))
-    # Ignore scheduling failures: while one lasts, the Pod's conditions report it.
-    events = [event for events in lists for event in events if event.get("reason") != "FailedScheduling"]
-    newest = max(events, key=lambda event: event.get("lastTimestamp") or event.get("eventTime") or "", default={})
-    return str(newest.get("message", ""))
-
-
-def _idle(job: Json, pods: Sequence[Json], now: datetime) -> str:
-    """Return that nothing happens, if Kubernetes gives no reason for that."""
-    created = job["metadata"].get("creationTimestamp")
-    if created is None or now - datetime.fromisoformat(created) < _STARTS_WITHIN:
-        return ""
-    if job.get("spec", {}).get("suspend"):
-        return f"Job {job['metadata']['name']} is suspended. Resume the Job, or let its queue admit it"
-    if any(pod.get("spec", {}).get("nodeName") for pod in pods):
-        return ""
-    return f"Job {job['metadata']['name']} has no Pod on a node. Check the Job controller and the scheduler"
-
-
-async def _find(kube: Kube, kind: Kind, namespace: str, name: str) -> Json | None:
-    try:
-        return await kube.get(kind, namespace, name)
-    except NotFound:
-        return None
 
 
 def _owner(body: Json) -> str | None:

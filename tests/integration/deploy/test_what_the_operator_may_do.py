@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 GROUPS = {
     "etcdclusters": "etcd-operator.dev",
+    "etcdreverts": "etcd-operator.dev",
     "etcdusers": "etcd-operator.dev",
     "networkpolicies": "networking.k8s.io",
     "endpointslices": "discovery.k8s.io",
@@ -35,6 +36,9 @@ NEEDED = [
     ("update", "etcdclusters/finalizers", "shop"),
     *((verb, "etcdusers", "shop") for verb in ("get", "list", "watch")),
     ("patch", "etcdusers/status", "shop"),
+    *((verb, "etcdreverts", "shop") for verb in ("get", "list", "watch")),
+    ("patch", "etcdreverts/status", "shop"),
+    ("update", "etcdreverts/finalizers", "shop"),
     *((verb, "networkpolicies", "shop") for verb in ("list", "create", "patch", "delete")),
     *((verb, kind, "shop") for kind in OWNED for verb in ("list", "watch", "create", "patch", "delete")),
     ("get", "persistentvolumeclaims", "shop"),
@@ -49,6 +53,7 @@ NEEDED = [
 ]
 
 NEVER = [
+    *((verb, "etcdreverts", "shop") for verb in ("create", "update", "patch", "delete")),
     *((verb, "etcdusers", "shop") for verb in ("create", "update", "patch", "delete")),
     *((verb, "etcdclusters", "shop") for verb in ("create", "update", "patch", "delete", "deletecollection")),
     *(("deletecollection", kind, "shop") for kind in (*OWNED, "services", "poddisruptionbudgets")),

@@ -79,3 +79,9 @@ def test_a_result_file_that_cannot_be_written_is_reported(tmp_path, capsys):
     with pytest.raises(SystemExit) as ended, Console(Output.TEXT, tmp_path / "missing" / "result") as console:
         console.result({"path": "a"}, "Saved")
     assert (ended.value.code, "No such file" in capsys.readouterr().err) == (8, True)
+
+
+def test_the_result_file_has_no_keys(tmp_path):
+    with Console(Output.JSON, tmp_path / "result") as console:
+        console.result({name: ["/secret"] for name in ("listed", "events", "changes", "largest")} | {"keys": 1}, "")
+    assert "/secret" not in (tmp_path / "result").read_text()

@@ -19,9 +19,21 @@ WRITE = ("create", "update", "patch", "delete", "deletecollection")
         (
             "view",
             READ,
-            ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdrestores", "etcdusers", "etcdbackupstores"),
+            (
+                "etcdclusters",
+                "etcdclusters/scale",
+                "etcdbackups",
+                "etcdrestores",
+                "etcdreverts",
+                "etcdusers",
+                "etcdbackupstores",
+            ),
         ),
-        ("edit", WRITE, ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdrestores", "etcdusers")),
+        (
+            "edit",
+            WRITE,
+            ("etcdclusters", "etcdclusters/scale", "etcdbackups", "etcdrestores", "etcdreverts", "etcdusers"),
+        ),
         ("admin", WRITE, ("etcdbackupstores",)),
     ],
 )

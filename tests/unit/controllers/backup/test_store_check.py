@@ -10,8 +10,9 @@ from etcd_backup.errors import NameTakenError
 from etcd_operator.agent_api.name_set import compact
 from etcd_operator.agent_api.reports import Audit, EarlierCluster, RestoreTest
 from etcd_operator.api.backup import BackupPhase
-from etcd_operator.controllers.backup.observe import _idle, parse_job
+from etcd_operator.controllers.backup.observe import parse_job
 from etcd_operator.controllers.backup.status import build_backup_status
+from etcd_operator.observe.jobs import _idle
 from etcd_operator.resources.backup_job import RETENTION
 from tests.builders import NOW, a_backup, a_meta
 from tests.unit.controllers.backup.test_observe import ended, job, pod

@@ -1,0 +1,146 @@
+"""Decides what a revert does with each key. It only reads."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Self
+
+from etcd_backup.errors import InputError, NotFoundError, RefusedError
+from etcd_backup.revert.sources import ETCD
+from etcd_operator.agent_api.errors import ErrorCode
+from etcd_operator.agent_api.revert import WRITES, Verdict
+
+if TYPE_CHECKING:
+    from etcd_backup.revert.keys import Keys
+    from etcd_backup.revert.ledger import Known, Ledger
+    from etcd_backup.revert.live import Live
+    from etcd_backup.revert.sources import Archive, Past
+
+_ROW_BYTES = 64
+"""What etcd stores with each write, besides the key and the value."""
+
+_PAGE_FACTOR = 2
+"""Pages of the database may be half empty."""
+
+_DEFAULT_QUOTA = 2 * 2**30
+_MIB = 2**20
+
+
+@dataclass(frozen=True, slots=True)
+class Mistake:
+    """The changes of `keys` after the revision `target`, up to `until`. An undo has `only` some of these revisions."""
+
+    keys: Keys
+    target: int
+    until: int
+    only: frozenset[int] | None = None
+
+    @classmethod
+    def of_revert(cls, keys: Keys, revisions: frozenset[int]) -> Self:
+        """Return the transactions of an earlier revert as a mistake."""
+        return cls(keys, min(revisions) - 1, max(revisions), revisions)
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """A plan whose keys are in a ledger. It was made at `revision`, when etcd's history began with `oldest`.
+
+    Keys that it creates may have been deleted on purpose up to the revision `gap_until`, unless that is 0.
+    """
+
+    source: str
+    revision: int
+    oldest: int
+    gap_until: int = 0
+
+
+def verdict_on(key: Known, mistake: Mistake, *, knows_until: bool = True) -> Verdict | None:
+    """Return what to do with a key; None if the mistake didn't change it. Raises RefusedError for another history."""
+    if 0 < key.now <= mistake.target:
+        if key.now != key.old or not key.same:
+            raise RefusedError("the source and the cluster disagree about the past: it has another history")
+        return None
+    last = key.now or key.deleted
+    if last > mistake.until or (mistake.only is not None and last not in mistake.only):
+        if knows_until and key.at_until == key.old:
+            return None
+        return Verdict.BACK if key.same else Verdict.NEWER
+    if key.same:
+        return None
+    if key.leased:
+        return Verdict.LEASED
+    return Verdict.DELETE if not key.old else Verdict.CHANGE if key.now else Verdict.CREATE
+
+
+def make_plan(live: Live, mistake: Mistake, ledger: Ledger, archive: Archive | None = None) -> Plan:
+    """Fill the ledger with the plan. Raises NotFoundError if no source reaches back to the target."""
+    oldest, now, keys = live.oldest(), live.revision, mistake.keys
+    if (last := max(mistake.target, mistake.until)) > now:
+        raise InputError(f"revision {last} doesn't exist yet: the cluster is at revision {now}")
+    if mistake.target >= oldest:
+        source, reaches = ETCD, now
+        for change in live.read(keys, mistake.target):
+            ledger.at_target(change)
+    elif archive is None:
+        cause = f"etcd has compacted revision {mistake.target}, and its history begins at {oldest}"
+        raise NotFoundError(cause, "name the backups with --store and --path", ErrorCode.COMPACTED)
+    else:
+        past = archive.past(keys, mistake.target, oldest)
+        source, reaches = past.source, past.reaches
+        _replay(past, mistake, ledger, oldest)
+    if mistake.until >= oldest:
+        for change in live.read(keys, mistake.until, values=False):
+            ledger.at_until(change)
+    # A key that exists shows its last write itself. For one that doesn't, only the history does.
+    since = mistake.until if mistake.only is None else mistake.target
+    for change in live.changes(keys, max(since, oldest), now, puts=False):
+        ledger.deleted(change)
+    ledger.now(live.read(keys, now))
+    knows_until = mistake.until >= oldest or mistake.target < mistake.until <= reaches
+    for key in ledger.known():
+        if (verdict := verdict_on(key, mistake, knows_until=knows_until)) is not None:
+            ledger.plan(key, verdict)
+    has_gap = max(since, reaches) < oldest and Verdict.CREATE in ledger.counts()
+    return Plan(source, now, oldest, oldest if has_gap else 0)
+
+
+def _replay(past: Past, mistake: Mistake, ledger: Ledger, oldest: int) -> None:
+    for change in past.changes:
+        if change.revision <= mistake.target:
+            ledger.at_target(change)
+        elif change.value is None and change.revision <= oldest:
+            ledger.deleted(change)
+        if change.revision <= mistake.until < oldest:
+            ledger.at_until(change)
+
+
+def check_gap(plan: Plan, accepted: int) -> None:
+    """Raise unless the user has accepted each deletion that may be unknown.
+
+    That is also what keeps a revert from creating its keys again when it is repeated much later.
+    """
+    if accepted > plan.revision:
+        raise InputError(f"a gap up to revision {accepted} can't be accepted: the cluster is at {plan.revision}")
+    if plan.gap_until > accepted:
+        raise RefusedError(
+            f"deletions up to revision {plan.gap_until} are unknown, so keys deleted on purpose may come back",
+            f"to accept that, add --accept-gap-until {plan.gap_until}",
+            ErrorCode.GAP,
+        )
+
+
+def check_room(live: Live, ledger: Ledger, quota: int) -> None:
+    """Raise RefusedError unless the writes fit into each member's quota. `quota` is for members that report none."""
+    counts = ledger.counts()
+    sizes = (counts.get(verdict, (0, 0)) for verdict in WRITES)
+    needed = _PAGE_FACTOR * sum(count * _ROW_BYTES + size for count, size in sizes)
+    for status in live.statuses if needed else ():
+        limit = status.dbSizeQuota if status.dbSizeQuota > 0 else quota or _DEFAULT_QUOTA
+        # Free pages are reused, but etcd compares the size of the file and of the request with its quota.
+        after = max(status.dbSize, status.dbSizeInUse + needed) + min(needed, _MIB)
+        if after > limit or any("NOSPACE" in error for error in status.errors):
+            raise RefusedError(
+                f"the revert may need {needed / _MIB:,.1f} MiB, but the database has {status.dbSize / _MIB:,.1f} MiB "
+                f"of its quota of {limit / _MIB:,.1f} MiB: raise the quota, or revert fewer keys. Don't compact, which "
+                "would drop the old values"
+            )

@@ -1,0 +1,148 @@
+"""On-call finds a mistake with `kubectl etcd history` and takes it back, while an application keeps writing."""
+
+import json
+import shlex
+from datetime import UTC, datetime
+
+import pyrage
+import pytest
+import yaml
+
+from e2e.support.backups import back_up
+from e2e.support.guarantees import writing
+from e2e.support.keys import KeyClient
+from e2e.support.kube import Kind
+from e2e.support.plugin import Plugin
+from e2e.support.service import service
+from e2e.support.store import Store, secret
+from e2e.support.waiting import eventually
+
+HOSTILE = b"/config/hunter2\x1b]0;title\x07\xff"
+GOOD = {b"/config/hunter2-%03d" % number: b"swordfish" for number in range(300)} | {HOSTILE: b"\x1b[2J"}
+
+
+@pytest.fixture
+def plugin(kube, namespace):
+    """The plugin in the scenario's namespace."""
+    return Plugin(kube.kubeconfig, namespace)
+
+
+def _client(orders):
+    return KeyClient(*service(orders).values())
+
+
+def _advised(printed):
+    """Return the arguments of the revert that a command has printed."""
+    print(printed)
+    return shlex.split(printed.rpartition("kubectl etcd revert")[2].partition("\n")[0])
+
+
+def _reaches(orders, name, phase, words=""):
+    def check():
+        status = orders.kube.get(Kind.REVERT, orders.namespace, name)["status"]
+        assert status["phase"] == phase, status
+        assert words in status.get("message", ""), status
+        return status
+
+    return eventually(check)
+
+
+def test_a_cluster_without_backups_gets_its_keys_back_and_the_revert_is_undone(orders, plugin):
+    kube, namespace = orders.kube, orders.namespace
+    orders.apply(auth={"enabled": True}).becomes_healthy()
+    with _client(orders) as keys, writing(orders):
+        keys.write(GOOD)
+        keys.delete_prefix(b"/config/")
+        keys.write(newer := {b"/config/hunter2-007": b"newer"})
+
+        printed = plugin.text("history", "orders", "/config/", "--since=1h")
+        assert "301 deleted (!)" in printed
+        assert "It next drops older ones in about" in printed
+        assert "swordfish" not in printed
+        shown = plugin.on_terminal("history", "orders", "/config/hunter2\\x1b", "--values", NO_COLOR="1")
+        assert r"/config/hunter2\x1b]0;title\x07\xff   \x1b[2J" in shown
+        assert "\x1b" not in shown
+
+        command = ("revert", *_advised(printed))
+        plan = plugin.text(*command, stdin="no\n", code=1)
+        assert "Create: 300 keys" in plan
+        assert "Skip, written later: 1 key\n  /config/hunter2-007" in plan
+        assert keys.read(b"/config/") == newer
+        undo = _advised(plugin.text(*command, stdin="orders\n"))
+        assert keys.read(b"/config/") == GOOD | newer
+
+        (revert,) = kube.list(Kind.REVERT, namespace)
+        public = json.dumps([revert["status"], kube.kubectl("get", "events", f"--namespace={namespace}")])
+        assert "300 created" in public
+        assert not any(word in public for word in ("hunter2", "swordfish", "/config"))
+
+        keys.write(later := {b"/config/hunter2-008": b"later"})
+        print(plugin.text("revert", *undo, "--yes"))
+        assert keys.read(b"/config/") == newer | later
+
+        name = revert["metadata"]["name"]
+        kube.delete(Kind.REVERT, namespace, name)
+        kube.apply(
+            {key: revert[key] for key in ("apiVersion", "kind", "spec")} | {"metadata": {"name": name}},
+            namespace=namespace,
+        )
+        assert _reaches(orders, name, "Complete")["keys"]["skippedNewer"] == 301
+        assert keys.read(b"/config/") == newer | later
+
+        keys.compact()
+        assert "the old values are gone" in plugin.text(*command, code=1)
+
+    def only_members_are_left():
+        assert {pod["metadata"]["name"] for pod in kube.list(Kind.POD, namespace)} == set(orders.members())
+
+    eventually(only_members_are_left)
+
+
+def test_the_change_stream_reverts_to_a_time_that_etcd_has_compacted(cluster, orders, plugin):
+    Store(orders.kube, orders.namespace).start(cluster)
+    orders.apply(replicas=1, backup={"storeName": "prod", "continuous": {"interval": "1s"}}).becomes_healthy()
+    orders.becomes("ContinuousBackupHealthy", "True")
+    with _client(orders) as keys:
+        keys.write(GOOD)
+
+        def is_streamed():
+            assert all(each["time"] for each in plugin.json("history", "orders", "/config/", "--since=1h")["changes"])
+
+        eventually(is_streamed)
+        then = datetime.now(UTC).isoformat()
+        keys.delete_prefix(b"/config/")
+        eventually(is_streamed)
+        keys.compact()
+        print(plugin.text("history", "orders", "/config/", "--since=1h"))
+        printed = plugin.text("revert", "orders", "--prefix=/config/", f"--to-time={then}", stdin="orders\n")
+        print(printed)
+        assert "from the change stream" in printed
+        assert keys.read(b"/config/") == GOOD
+
+
+def test_a_manifest_is_planned_from_an_encrypted_backup_and_waits_for_a_hibernated_cluster(cluster, orders, plugin):
+    kube, namespace, identity = orders.kube, orders.namespace, pyrage.x25519.Identity.generate()
+    Store(kube, namespace).start(cluster, encryption={"recipients": [str(identity.to_public())]})
+    kube.apply(secret("identity", {"identity.txt": str(identity)}), namespace=namespace)
+    orders.apply(replicas=1, backup={"storeName": "prod"}).becomes_healthy()
+    with _client(orders) as keys:
+        keys.write(GOOD)
+        back_up(orders, "good", restoreTest=False)
+        keys.delete_prefix(b"/config/")
+        keys.compact()
+    command = ("revert", "orders", "--prefix=/config/", "--from-backup", "--dry-run")
+    assert "add --identity-secret" in plugin.text(*command, code=1)
+    done = plugin.run(*command, "--identity-secret=identity", "--output=yaml")
+    print(done.stderr, done.stdout)
+    assert "Keys that were deleted on purpose come back" in done.stderr
+    name = yaml.safe_load(done.stdout)["metadata"]["name"]
+    kube.apply(done.stdout, namespace=namespace)
+    assert _reaches(orders, name, "Planned")["keys"]["create"] == len(GOOD)
+
+    orders.scale(0)
+    kube.patch(Kind.REVERT, namespace, name, {"spec": {"confirmed": True}})
+    _reaches(orders, name, "Waiting", "is hibernated")
+    orders.scale(1)
+    assert _reaches(orders, name, "Complete")["source"].endswith("/good")
+    with _client(orders.becomes_healthy()) as keys:
+        assert keys.read(b"/config/") == GOOD

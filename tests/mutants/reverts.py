@@ -1,0 +1,60 @@
+"""Guards without which a revert could overwrite a newer write, write to another history, or show keys."""
+
+from tests.mutants.mutation import mutations
+
+_AGENT = "../backup/etcd_backup/revert"
+
+ALL = (
+    *mutations(
+        f"{_AGENT}/plan.py",
+        ("a revert skips keys that were written after the mistake", "last > mistake.until or ", ""),
+        ("a revert skips keys that were deleted after the mistake", "key.now or key.deleted", "key.now"),
+        ("an undo only takes back the revert's transactions", "last not in mistake.only", "False"),
+        ("a revert skips keys with leases", "if key.leased:", "if False:"),
+        ("a revert's source has the cluster's history", "key.now != key.old or not key.same", "False"),
+        ("a revert's mistake has ended", "mistake.until)) > now:", "mistake.until)) > now + 9:"),
+        ("a revert knows the deletions in its source", "change.value is None and change.revision <= oldest", "False"),
+        ("a revert notices a gap", "max(since, reaches) < oldest and", "False and"),
+        ("a revert across a gap must be accepted", "plan.gap_until > accepted", "False"),
+        ("a revert accepts no future gap", "accepted > plan.revision", "False"),
+        ("a revert fits into the quota", "after > limit or ", ""),
+    ),
+    *mutations(
+        f"{_AGENT}/apply.py",
+        ("a revert takes back a key that was deleted meanwhile", "planned_at < entry.deleted < entry.written", "False"),
+        ("a revert doesn't record a client's write as its own", "entry.verdict == _RACED or ", ""),
+    ),
+    *mutations(
+        f"{_AGENT}/live.py",
+        ("a revert compares each key", "request.compare.add(", "dict("),
+        ("a revert stays with one cluster", "self.cluster_id not in {None, found}", "False"),
+        ("a revert stops when the revision falls", "header.revision < self.revision", "False"),
+        (
+            "a revert checks a member before it writes",
+            "self._check(_call(self._connection,",
+            "(_call(self._connection,",
+        ),
+        ("a revert doesn't read corrupt data", '"CORRUPT" in error for', "False for"),
+    ),
+    *mutations(
+        f"{_AGENT}/backups.py",
+        ("a revert uses no backup from before a restore", "cluster_id == self.cluster_id and ", ""),
+        ("a revert uses no backup from before a rollback", "created > self.not_before", "True"),
+    ),
+    *mutations(
+        "../backup/etcd_backup/cli/console.py",
+        ("the report of a revert has no keys", '"listed",', ""),
+    ),
+    *mutations(
+        "controllers/revert/plan.py",
+        ("no revert runs in an emergency", "return on_hold(observed.cluster)", 'return ""'),
+        ("no revert runs after a restore", "cluster.record.cluster_id != spec.cluster_id", "False"),
+        ("no revert runs after a rollback", ") != spec.after_rollback:", ") is None:"),
+        ("a running revert is stopped", "job, held or outdated)", 'job, "")'),
+    ),
+    *mutations(
+        "resources/revert_job.py",
+        ("a revert writes only once it is confirmed", "    if spec.confirmed:\n", "    if True:\n"),
+        ("a revert's Job is told of the rollback", "cluster.record.rollback is not None", "False"),
+    ),
+)

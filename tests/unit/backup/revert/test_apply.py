@@ -1,0 +1,30 @@
+"""What happens between the plan of a revert and its end."""
+
+from tests.unit.backup.revert.model import Model, revert
+
+
+def test_what_clients_write_after_the_plan_stays():
+    etcd = Model()
+    target = etcd.write(a=b"1", b=b"1", c=b"1", d=b"1", e=b"1")
+    until = etcd.write(a=None, b=None, c=b"2", d=None, e=None, junk=b"2")
+    etcd.before_transaction = lambda: (etcd.write(b=b"3", c=None, d=b"3", e=b"1", junk=b"3"), etcd.write(d=None))
+    counts, recorded = revert(etcd, target, until)
+    assert etcd.values() == {"a": b"1", "b": b"3", "e": b"1", "junk": b"3"}
+    assert counts == {"create": 1, "skippedNewer": 4, "alreadyBack": 1}
+    assert min(recorded) > until + 2
+
+
+def test_a_transaction_whose_answer_was_lost_is_counted_and_recorded():
+    etcd = Model()
+    target, until = etcd.write(a=b"1"), etcd.write(a=None, junk=b"2")
+    etcd.loses_answer = True
+    assert revert(etcd, target, until) == ({"create": 1, "delete": 1}, {until + 1})
+
+
+def test_transactions_stay_within_the_limits_of_etcd():
+    etcd = Model()
+    good = {f"{number:03}": b"1" for number in range(129)} | {"x": bytes(2**20), "y": b"1"}
+    target, until = etcd.write(**good), etcd.write(**dict.fromkeys(good))
+    _, recorded = revert(etcd, target, until)
+    assert [sum(each.revision == revision for each in etcd.log) for revision in sorted(recorded)] == [128, 1, 1, 1]
+    assert etcd.values() == good

@@ -1,0 +1,91 @@
+"""What `history` and `revert` decide and say without a Pod."""
+
+import shlex
+
+import pytest
+
+from kubectl_etcd import compaction, history, revert
+from kubectl_etcd.__main__ import run
+from kubectl_etcd.errors import PluginError
+from tests.unit.plugin.recorded import CLUSTER_ID, FakeKube, a_backup, a_health, objects
+
+ROLLBACK = {"expectedRevision": 90, "reportedBy": "a", "foundRevision": 5, "since": "2026-12-26T11:00:00Z"}
+ROLLBACK |= {"behind": [], "held": []}
+
+
+def rolled_back(**more):
+    found = objects()
+    found["EtcdCluster"]["status"]["membership"]["rollback"] = ROLLBACK | more
+    return a_health(found)
+
+
+def a_revert(name, **status):
+    spec = {"clusterName": "orders", "clusterID": CLUSTER_ID, "prefix": "/a/", "target": {"revision": 1}}
+    return {
+        "metadata": {"name": name, "creationTimestamp": name},
+        "spec": spec,
+        "status": {"phase": "Complete"} | status,
+    }
+
+
+@pytest.mark.parametrize(
+    ("arguments", "words"),
+    [
+        ("history orders", "name either a prefix or --key"),
+        ("revert orders --prefix /a", "choose one of"),
+        ("revert orders --to-revision 3", "either --prefix or --key"),
+        ("revert orders --prefix /a --to-revision 3 --yes", "--yes needs --until-revision"),
+        ("revert orders --prefix /a --to-revision 3 --until-revision 2", "can't be before"),
+        ("revert orders --prefix /a --from-backup=", "is a variable unset?"),
+        ("revert orders --prefix --dry-run --to-revision 3", "is a variable unset?"),
+        ("revert orders --undo --prefix /a", "remove the other flags"),
+    ],
+)
+def test_a_wrong_command_line_says_what_to_write(arguments, words, capsys):
+    assert run(shlex.split(arguments)) == 2
+    assert words in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("typed", "written"), [("/a b ", r"/a b\x20"), ("/\x1b\udcff", r"/\x1b\xff"), (r"\x2F", "/")])
+def test_keys_are_written_as_an_etcd_revert_accepts_them(typed, written):
+    assert history.keys_of(a_health(), prefix=typed, key=None).prefix == written
+
+
+@pytest.mark.parametrize(("typed", "words"), [("", "is empty"), (r"C:\data", "single backslash")])
+def test_an_empty_or_ambiguous_prefix_is_refused(typed, words):
+    with pytest.raises(PluginError, match=words):
+        history.keys_of(a_health(), prefix=typed, key=None)
+
+
+def test_an_emergency_is_refused_and_an_accepted_rollback_is_named():
+    with pytest.raises(PluginError, match="the data was rolled back"):
+        revert.check_cluster(rolled_back())
+    accepted = rolled_back(acceptedAt=ROLLBACK["since"])
+    assert history.keys_of(accepted, prefix="/", key=None).after_rollback == ROLLBACK["since"]
+    with pytest.raises(PluginError, match="no complete backup"):
+        revert.of_backup(FakeKube(etcdbackups=[a_backup("before", "02:00")]), accepted, None)
+
+
+def test_undo_takes_the_last_revert_that_has_written_keys():
+    kube = FakeKube(etcdreverts=[a_revert("1", undo="first"), a_revert("2", undo="second"), a_revert("3")])
+    spec = revert.undoing(kube, a_health(), None)
+    assert (spec.undo, spec.prefix, spec.target) == ("second", "/a/", None)
+    with pytest.raises(PluginError, match="recorded no write"):
+        revert.undoing(kube, a_health(), "3")
+    with pytest.raises(PluginError, match="was rolled back"):
+        revert.undoing(kube, rolled_back(acceptedAt=ROLLBACK["since"]), None)
+
+
+@pytest.mark.parametrize(
+    ("mode", "retention", "last", "words"),
+    [
+        ("Periodic", "3h", 0, "at least 3h. It next drops older ones in about 1h"),
+        ("Periodic", "1h", 6000, "in about 23m20s"),
+        ("Periodic", "30m", 0, "at any moment"),
+        ("Revision", "1000", 0, "after 900 more writes"),
+        ("Revision", "50", 0, "within 5 minutes"),
+    ],
+)
+def test_the_time_that_is_left(mode, retention, last, words):
+    metrics = f"process_start_time_seconds 1e+03\netcd_debugging_mvcc_db_compaction_last {last}\n"
+    assert words in compaction.sentence(mode, retention, metrics, 8200, 100)
