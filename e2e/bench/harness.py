@@ -50,7 +50,7 @@ class Bench:
 
     def clear(self) -> None:
         """Delete everything in the namespace. Returns when the volumes are gone, too."""
-        for kind in (Kind.CLUSTER, Kind.RESTORE, Kind.STATEFUL_SET, Kind.SERVICE, Kind.CLAIM):
+        for kind in (Kind.CLUSTER, Kind.RESTORE, Kind.REVERT, Kind.STATEFUL_SET, Kind.SERVICE, Kind.CLAIM):
             for left in self.kube.list(kind, NAMESPACE):
                 self.kube.delete(kind, NAMESPACE, left["metadata"]["name"])
 
