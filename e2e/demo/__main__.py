@@ -14,7 +14,7 @@ from rich.syntax import Syntax
 from e2e.cluster import Cluster, LocalClusterError, current
 from e2e.cluster.local import LocalCluster
 from e2e.cluster.operator_image import REF
-from e2e.demo import application, backup, disaster
+from e2e.demo import application, backup, disaster, mistake
 from e2e.demo import monitoring as alerts
 from e2e.demo.cluster import ORDERS, DemoError, Orders, version
 from e2e.demo.view import view
@@ -64,6 +64,7 @@ def demo(
     if monitoring:
         _monitor(console, cluster, orders)
     else:
+        _revert(console, orders)
         _restore(console, orders)
         _restore_from_stream(console, orders)
     _print_next_steps(console, cluster, orders, orders.status())
@@ -115,6 +116,17 @@ def _back_up(console: Console, cluster: Cluster, orders: Orders) -> None:
     _plugin(console, orders, "backups")
     _plugin(console, orders, "status")
     _plugin(console, orders, "what-if", "--replicas=5")
+
+
+def _revert(console: Console, orders: Orders) -> None:
+    console.rule("Someone deletes an application's keys")
+    deleted = mistake.happen(Plugin(orders.kube.kubeconfig, orders.namespace), orders.name)
+    _command(console, f"etcdctl {' '.join(mistake.DELETE)}", str(mistake.KEYS))
+    _command(console, f"etcdctl {' '.join(mistake.NEWER)}", "OK")
+    _plugin(console, orders, "history", mistake.PREFIX, "--limit=3")
+    console.rule("They come back without an outage, and the newer write stays")
+    revisions = (f"--to-revision={deleted - 1}", f"--until-revision={deleted}")
+    _plugin(console, orders, "revert", f"--prefix={mistake.PREFIX}", *revisions, "--limit=3", "--yes")
 
 
 def _restore(console: Console, orders: Orders) -> None:
