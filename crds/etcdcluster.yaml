@@ -1772,6 +1772,9 @@ spec:
                         properties:
                           member: {type: string}
                           podUID: {type: string}
+                    recovered:
+                      description: Whether kubectl etcd recover has given this cluster the members of the one in replaces.
+                      type: boolean
                     noBackupAt:
                       description: |-
                         The location that contained no backup, if the cluster started empty because of ifMissing:

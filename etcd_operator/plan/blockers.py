@@ -200,8 +200,8 @@ def _outdated_record(state: ClusterState, membership: Membership) -> Blocker | N
         return None
     message = (
         f"etcd lists {ours} with volumes of this cluster, but status.membership doesn't. The status is outdated, "
-        "perhaps because the EtcdCluster was restored from a manifest. Add these members to "
-        "status.membership.voters, and don't remove them from etcd"
+        "perhaps because the EtcdCluster was restored from a manifest. Don't remove these members from etcd. "
+        f"To add them to status.membership.voters, run `kubectl etcd recover {state.identity.name}`"
     )
     return Blocker("change the members", BlockReason.STATUS_LOST, message)
 

@@ -46,7 +46,8 @@ class MembershipRecord:
     has bootstrapped, and never changes once clients can connect.
 
     `restore` is None if the cluster started empty. `no_backup_at` is then where the store had no backup, empty if none
-    was requested. `replaces` are the UIDs of earlier clusters with this name.
+    was requested. `replaces` are the UIDs of earlier clusters with this name. If it is `recovered`, the cluster has
+    their members and their data, and only its UID is new.
 
     A restore `in_place` ends with another record, which lists the `former_clusters`, oldest first. `abandoned` are
     members and their nodes, on which no kubelet has confirmed that they have stopped. `rollback` is the last one.
@@ -65,6 +66,7 @@ class MembershipRecord:
     restore: Restore | None = None
     no_backup_at: str = ""
     replaces: tuple[str, ...] = ()
+    recovered: bool = False
     in_place: InPlace | None = None
     former_clusters: tuple[Replaced, ...] = ()
     abandoned: tuple[tuple[str, str], ...] = ()

@@ -43,6 +43,7 @@ def read_record(status: Json) -> MembershipRecord:
         restore=None if restore is None else read_restore(restore, complete="clusterID" in status),
         no_backup_at=saved.get("noBackupAt", ""),
         replaces=tuple(saved.get("replaces", ())),
+        recovered=saved.get("recovered", False),
         in_place=_in_place(status["inPlace"]) if "inPlace" in status else None,
         former_clusters=tuple(
             Replaced(int(each["clusterID"], 16), each["restoreUID"], each["version"], each["lastRevision"])
@@ -117,6 +118,7 @@ def _membership_status(record: MembershipRecord) -> Json:
         "forceSnapshots": record.force_snapshots,
         "noBackupAt": record.no_backup_at,
         "replaces": list(record.replaces),
+        "recovered": record.recovered,
         "replaced": [
             {
                 "clusterID": hex_id(each.cluster_id),

@@ -180,11 +180,11 @@ def _save(observed: BackupObservation, cluster: Cluster, settings: BackupSetting
     yield from ("save", f"{identity.namespace}/{identity.name}", f"--name={observed.backup.meta.name}")
     yield from (f"--uid={identity.uid}", "--inherit")
     yield from (f"--replaces={uid}" for uid in settings.dismissed_clusters)
-    if cluster.record.restore is not None:
+    if cluster.record.restore is not None or cluster.record.recovered:
         # An empty cluster doesn't continue the data of those that it replaces.
         yield from (f"--replaces={uid}" for uid in cluster.record.replaces)
-        if cluster.record.restore.volume is None:
-            yield f"--restored-from={cluster.record.restore.path}"
+    if cluster.record.restore is not None and cluster.record.restore.volume is None:
+        yield f"--restored-from={cluster.record.restore.path}"
     yield from (f"--replaces-cluster-id={hex_id(each.cluster_id)}" for each in cluster.record.former_clusters)
     yield f"--endpoints={','.join(members)}"
     yield f"--timeout={duration_text(settings.timeout)}"

@@ -57,6 +57,9 @@ DEFRAGMENT = f"{GROUP}/defragment"
 ACCEPT_ROLLBACK = f"{GROUP}/accept-rollback"
 """The annotation with which a user accepts a rollback. Its value is when that was detected, so it accepts no other."""
 
+RECOVERING = f"{GROUP}/recovering"
+"""The annotation of an EtcdCluster while `kubectl etcd recover` runs: its earlier UID, and whether it was paused."""
+
 HELD = f"{GROUP}/held"
 """The scheduling gate and annotation of a Pod whose member must not start, because it may have the newest data.
 

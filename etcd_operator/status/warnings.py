@@ -63,7 +63,7 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
 def _ignored_restore(observed: Observation) -> str | None:
     """Return that the cluster didn't start with the requested backup; None if it did, or if it may start empty."""
     wanted, record = observed.cluster.spec.bootstrap.restore, observed.cluster.record
-    if wanted is None or not record.accepts_clients or record.former_clusters:
+    if wanted is None or not record.accepts_clients or record.former_clusters or record.recovered:
         return None
     path = wanted.path_in_store(observed.cluster.namespace, observed.cluster.meta.name)
     way = "To restore that backup and lose all later writes, apply an EtcdRestore"

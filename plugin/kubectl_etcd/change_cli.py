@@ -84,10 +84,20 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
     kube = connect()
     from etcd_operator.api.stream import RestoreTarget
     from kubectl_etcd import health as healths
-    from kubectl_etcd import moments, restore, restore_sources, terminal
+    from kubectl_etcd import moments, recover, restore, restore_sources, terminal
 
     health = healths.read(kube, name)
     health.warn()
+    if flags["from_volumes"] and not flags["claim"] and not output and recover.is_needed(health):
+        recover.run(
+            kube,
+            health,
+            yes=flags["yes"],
+            dry_run=flags["dry_run"],
+            wait=not flags["no_wait"],
+            timeout=flags["timeout"],
+        )
+        return
     if source_flag is None:
         restore.show_options(kube, health, output)
         return
@@ -116,6 +126,27 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
     if not flags["yes"]:
         restore.confirm(name)
     restore.start(kube, health, body, output, wait=not flags["no_wait"], timeout=flags["timeout"])
+
+
+@click.command(cls=Command)
+@options.name
+@click.option("--dry-run", is_flag=True, help="Show what was found, and change nothing.")
+@click.option("-y", "--yes", is_flag=True, help="Don't ask for confirmation before a restore from the volumes.")
+@click.option("--no-wait", is_flag=True, help="Don't wait until the cluster is running.")
+@options.timeout
+def recover(name: str, *, dry_run: bool, yes: bool, no_wait: bool, timeout: int) -> None:
+    """Give a cluster its objects back after Velero has restored it, or after its status was lost.
+
+    Members that run with a quorum keep running. Otherwise, restored volumes are compared, and the cluster restarts
+    from the most up-to-date one. Applications keep their client Secret. If the command is interrupted, run it again.
+    """
+    kube = connect()
+    from kubectl_etcd import health as healths
+    from kubectl_etcd.recover import run
+
+    health = healths.read(kube, name)
+    health.warn()
+    run(kube, health, yes=yes, dry_run=dry_run, wait=not no_wait, timeout=timeout)
 
 
 def _source_flag(flags: dict[str, Any]) -> str | None:
@@ -223,4 +254,4 @@ def rotate_ca(name: str, *, confirm: bool, wait: bool, timeout: int) -> None:
     rotate(kube, name, confirm=confirm, wait=wait, timeout=timeout)
 
 
-COMMANDS = (backup, restore, rotate_ca, defragment, pause, resume, ctl)
+COMMANDS = (backup, restore, recover, rotate_ca, defragment, pause, resume, ctl)

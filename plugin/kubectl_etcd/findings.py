@@ -35,6 +35,7 @@ _COMMANDS = {
     **dict.fromkeys(("Unschedulable", "ImageUnavailable", "ContainerConfigError", "InjectedContainer"), _POD),
     **dict.fromkeys(("NodeUnavailable", "UnevenSpread", "MembersMayRun", "OldMembersMayRun"), ("get nodes",)),
     **dict.fromkeys(("BackupNotFound", "BackupRejected", "BackupsLost", "BackupsMissed", "EarlierBackups"), _BACKUPS),
+    **dict.fromkeys(("StatusLost", "StaleObject"), ("etcd recover NAME --dry-run",)),
     "TargetUnreachable": _BACKUPS,
     **dict.fromkeys(("VersionRejected", "VolumeReplacementRequired", "InvalidWindow"), _EDIT),
     **dict.fromkeys(("MemoryLimitTooLow", "VolumeTooSmall", "KnownDefect", "PermissionsBypassable"), _EDIT),

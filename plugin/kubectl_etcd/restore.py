@@ -163,8 +163,13 @@ def confirm(name: str) -> None:
 def start(kube: Kube, health: Health, restore: Json, output: str | None, *, wait: bool, timeout: float) -> None:
     """Create the EtcdRestore. With `wait`, follow it, and raise PluginError unless it completes."""
     restore = kube.create("etcdrestores", restore)
+    say(f"etcdrestore.etcd-operator.dev/{name_of(restore)} created", err=bool(output))
+    await_result(kube, health, restore, output, wait=wait, timeout=timeout)
+
+
+def await_result(kube: Kube, health: Health, restore: Json, output: str | None, *, wait: bool, timeout: float) -> None:
+    """Follow an EtcdRestore with `wait`, and print its result. Raises PluginError unless it completes."""
     name = name_of(restore)
-    say(f"etcdrestore.etcd-operator.dev/{name} created", err=bool(output))
 
     def current() -> Json:
         try:

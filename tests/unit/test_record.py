@@ -69,6 +69,7 @@ ONE_CLUSTER = MembershipRecord(
     cluster_id=0xABC,
     restore=RESTORE,
     no_backup_at="store/path",
+    recovered=True,
     replaces=("earlier",),
     former_clusters=(Replaced(0xDEF, "restore", "3.5.35", 9),),
     abandoned=(("e", "node"),),

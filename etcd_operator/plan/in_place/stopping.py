@@ -155,6 +155,7 @@ def _earlier_pods(state: ClusterState) -> Plan | None:
         return None
     message = (
         f"waiting for the Pods {', '.join(names)} of the deleted EtcdCluster to terminate. If their node is powered "
-        "off, delete them with --force"
+        "off, delete them with --force. If a tool such as Velero has restored them, delete this EtcdRestore, and run "
+        f"`kubectl etcd recover {state.identity.name}`"
     )
     return Plan(Action.STOP_CLUSTER, message, state.record, requeue_after=1.0)

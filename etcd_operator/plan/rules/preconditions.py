@@ -62,18 +62,17 @@ def _record_lost(state: ClusterState) -> Blocker | None:
     """Return what proves that the record was lost; None if nothing does."""
     remains = _remains(state)
     if not (state.record.voters or state.record.pending_cleanup) and remains:
-        message = (
-            f"status.membership is gone, but {remains} of this cluster exists. Restore status.membership.voters and "
-            "status.clusterID"
-        )
+        message = f"status.membership is gone, but {remains} of this cluster exists. {_recover(state)}"
         return Blocker("initialize the cluster", BlockReason.STATUS_LOST, message)
     proof = _bootstrapped_once(state)
     if proof and not state.record.accepts_clients:
-        message = (
-            f"status.clusterID is gone, but {proof} shows that the cluster has bootstrapped. Set status.clusterID again"
-        )
+        message = f"status.clusterID is gone, but {proof} shows that the cluster has bootstrapped. {_recover(state)}"
         return Blocker("start the members", BlockReason.STATUS_LOST, message)
     return None
+
+
+def _recover(state: ClusterState) -> str:
+    return f"To write the status again, run `kubectl etcd recover {state.identity.name}`"
 
 
 def _blocked_plan(state: ClusterState, action: Action, *blocked: Blocker) -> Plan:
@@ -110,8 +109,9 @@ def _conflict(state: ClusterState, unowned: UnownedObject) -> Blocker:
         return Blocker(f"create {what}", BlockReason.EARLIER_VOLUMES, message)
     if unowned.cluster_uid and unowned.cluster_uid != state.identity.uid:
         message = (
-            f"{what} belongs to an earlier cluster of this name (UID {unowned.cluster_uid}). Delete it, or wait for "
-            "Kubernetes to delete it"
+            f"{what} belongs to an earlier cluster of this name (UID {unowned.cluster_uid}). If that cluster was "
+            "deleted, wait for Kubernetes to delete the object. If a tool such as Velero has restored it, run "
+            f"`kubectl etcd recover {state.identity.name}`"
         )
         return Blocker(f"create {what}", BlockReason.STALE_OBJECT, message)
     message = (
