@@ -1262,8 +1262,8 @@ spec:
                               type: string
                               maxLength: 1024
                               x-kubernetes-validations:
-                                - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*){1,2}$')
-                                  message: use NAMESPACE/NAME or NAMESPACE/NAME/UID, without the name of a backup
+                                - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*){1,3}$')
+                                  message: use NAMESPACE/NAME, NAMESPACE/NAME/UID or the status.path of an EtcdBackup
                             time:
                               description: |-
                                 Restores all writes that the stream had received by this time, and no later ones. The time
@@ -1472,12 +1472,12 @@ spec:
                             untilTime: {type: string, format: date-time}
                             untilRevision: {type: integer, format: int64}
                         last:
-                          description: The newest revision that is known to be restorable. Only set while no window is growing.
+                          description: The history that the newest window belongs to.
                           type: object
-                          required: [epoch, revision]
+                          required: [epoch]
                           properties:
                             epoch: {type: string, description: "The cluster's ID, and the time of an accepted rollback."}
-                            revision: {type: integer, format: int64}
+                            revision: {type: integer, format: int64, description: The newest revision known to be restorable. Unset while the window is growing.}
                     next: {type: string, format: date-time, description: When the next scheduled backup starts.}
                     missed:
                       description: The number of scheduled backups that were missed since the last backup, up to 100.

@@ -61,7 +61,7 @@ def test_a_lost_status_is_written_again(orders):
         "etcd/orders",
         "--subresource=status",
         "--type=json",
-        '--patch=[{"op":"remove","path":"/status"}]',
+        '--patch=[{"op":"remove","path":"/status/membership"}]',
     )
     orders.becomes_blocked("StatusLost", "kubectl etcd recover orders")
     _plugin(orders).run("recover", "orders")

@@ -44,9 +44,12 @@ def _get(cluster):
 def test_the_window_stays_open_through_faults_a_rotation_and_hibernation(orders):
     kube, namespace, before = orders.kube, orders.namespace, windows(orders)
 
+    def is_unchanged():
+        assert windows(orders) == before
+
     def goes_on(value):
         has_uploaded(streams(orders.becomes_healthy()), _put(orders, value))
-        assert windows(orders) == before
+        eventually(is_unchanged)
 
     kube.delete(Kind.POD, namespace, "orders-stream", grace_seconds=1)
     goes_on("without the Pod")
@@ -133,7 +136,7 @@ def test_a_kubernetes_api_server_is_restored_to_the_second_before_a_namespace_wa
 
 
 def _is_compacted(etcd, revision):
-    (member,) = etcd.members
+    (member,) = etcd.members()
     assert etcd.hash_kv(member, 0)[1] > revision
 
 

@@ -23,7 +23,7 @@ class Reported:
     whether the CRD of 0.1.0 has removed fields from it, so that the results of comparing hashes can't be saved.
 
     `has_stream` is whether the Pod of a change stream may exist. While that doesn't report, `streamed` has the last
-    revision that is known to be in the store, by the epoch of the record.
+    revision that is known to be in the store, by the epoch of the record; 0 if only a window is known.
     """
 
     revision: int
@@ -56,5 +56,5 @@ def read_reported(status: Json) -> Reported:
         plan_since=datetime.fromisoformat(plan["unchangedSince"]) if "unchangedSince" in plan else None,
         drops_fields="plan" in status and "sizing" not in status,
         has_stream=bool(stream),
-        streamed={stream["last"]["epoch"]: stream["last"]["revision"]} if "last" in stream else {},
+        streamed={stream["last"]["epoch"]: stream["last"].get("revision", 0)} if "last" in stream else {},
     )

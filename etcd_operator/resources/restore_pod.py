@@ -117,7 +117,7 @@ def restore_pod(
     fetch = ["fetch", restore.path, _SNAPSHOT, "--force", "--timeout=24h", f"--progress-port={PROGRESS_PORT}"]
     if settings.skip_hash_check:
         fetch.append("--skip-hash-check")
-    if restore.target is not None:
+    if restore.target is not None or restore.path != restore.requested_path:  # an outdated CRD drops the target
         fetch.append(f"--to-revision={restore.revision}")
     mounts = [_MOUNT, VOLUME_MOUNT, *mounts]
     download = agent_container(FETCH, [*fetch, *key], store, agent, resources=_resources(spec), mounts=mounts)

@@ -85,7 +85,7 @@ def _without_quorum(observed: Observation, cluster_id: str, memory: LastKnownSta
     comment = "" if left - unusable else f"\n    # claimName: {' or '.join(sorted(left))}"
     fields = {"fromVolumes": _from_volumes(observed, cluster_id, comment)} if left else {}
     way, from_backup = _backup_way(observed, cluster_id)
-    streamed, from_stream = _stream_way(observed, cluster_id, highest, volumes=_best_volume(observed, good, memory))
+    streamed, from_stream = _latest_write(observed, highest, _best_volume(observed, good, memory))
     return {"plan": _text(lines, [*ways, *streamed, way]), **fields, **from_stream, **from_backup}
 
 
@@ -101,9 +101,8 @@ def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
         )
         comment = f"  # {' or '.join(newer)}, if it is newer"
         fields["fromVolumes"] = _from_volumes(observed, cluster_id, comment)
-    if (streamed_revision(observed, cluster.record.epoch) or 0) > rollback.found:
-        streamed, from_stream = _stream_way(observed, cluster_id, rollback.expected)
-        ways, fields = [*ways, *streamed], fields | from_stream
+    streamed, from_stream = _before_rollback(observed, rollback)
+    ways, fields = [*ways, *streamed], fields | from_stream
     way, from_backup = _backup_way(observed, cluster_id)
     ways += [
         way,
@@ -114,27 +113,51 @@ def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
     return {"plan": _text(lines, ways), **fields, **from_backup}
 
 
-def _stream_way(
-    observed: Observation, cluster_id: str, highest: int | None, *, volumes: int | None = None
-) -> tuple[list[str], Json]:
+def _latest_write(observed: Observation, highest: int | None, volumes: int | None) -> tuple[list[str], Json]:
     """Compare the change stream with the `highest` revision seen, and with that of the best surviving volume."""
-    cluster, settings = observed.cluster, observed.cluster.spec.backup
-    revision = streamed_revision(observed, cluster.record.epoch)
-    if revision is None or settings is None:
+    revision = streamed_revision(observed, observed.cluster.record.epoch)
+    if revision is None:
         return [], {}
-    way = f"Restore the change stream up to revision {revision} (status.recovery.fromStream)."
-    if highest is not None and highest > revision:
+    way = "Restore the latest write of the change stream (status.recovery.fromStream)."
+    way += f" It has revision {revision}." if revision else ""
+    if highest is not None and highest > revision > 0:
         way += f" Data loss: at least {highest - revision} revisions."
     else:
-        way += " Data loss: possibly the writes of the last seconds."
-    if volumes is not None:
+        way += (
+            f" Data loss: possibly the writes {'of the last seconds' if revision else 'since the stream has stopped'}."
+        )
+    if volumes is not None and revision:
         verdict = "the stream may be newer" if revision > volumes else "it has everything that the stream has"
         way += f" The best volume was last seen with revision {volumes}, so {verdict}."
-    where = (
-        f'storeName: "{settings.store_name}"\n      path: {cluster.namespace}/{cluster.meta.name}/{cluster.meta.uid}'
+    return _from_stream(observed, way, "latest: true")
+
+
+def _before_rollback(observed: Observation, rollback: Rollback) -> tuple[list[str], Json]:
+    """The stream may have begun a new timeline since, so the target is a revision."""
+    revision = streamed_revision(observed, observed.cluster.record.epoch)
+    if not revision or revision <= rollback.found:
+        return [], {}
+    way = f"Restore the change stream up to revision {revision} (status.recovery.fromStream). "
+    way += "Data loss: the writes made after the rollback"
+    way += (
+        f", and at least {rollback.expected - revision} revisions from before it."
+        if rollback.expected > revision
+        else "."
     )
-    source = f"backup:\n    target:\n      {where}\n      revision: {revision}\n    {_identity(observed)}"
-    return [way], {"fromStream": _manifest(observed, cluster_id, "stream", source)}
+    return _from_stream(observed, way, f"revision: {revision}")
+
+
+def _from_stream(observed: Observation, way: str, target: str) -> tuple[list[str], Json]:
+    cluster, settings = observed.cluster, observed.cluster.spec.backup
+    if settings is None:
+        return [], {}
+    fields = (
+        f'storeName: "{settings.store_name}"',
+        f"path: {cluster.namespace}/{cluster.meta.name}/{cluster.meta.uid}",
+        target,
+    )
+    source = "backup:\n    target:" + "".join(f"\n      {each}" for each in fields) + f"\n    {_identity(observed)}"
+    return [way], {"fromStream": _manifest(observed, hex_id(cluster.record.cluster_id or 0), "stream", source)}
 
 
 def _best_volume(observed: Observation, members: list[str], memory: LastKnownState) -> int | None:

@@ -111,7 +111,7 @@ def stream_status(observed: Observation) -> Json | None:
     if report is not None and report.timeline:
         status = {"windows": list(map(_window, report.windows)), **_gap(report)}
         if report.is_open:
-            return status
+            return status | {"last": {"epoch": report.epoch}}
     if reached is None:
         return status
     end = {"untilTime": reached.protected_time, "untilRevision": reached.protected_revision}

@@ -88,15 +88,15 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
 
     health = healths.read(kube, name)
     health.warn()
-    if flags["from_volumes"] and not flags["claim"] and not output and recover.is_needed(health):
-        recover.run(
-            kube,
-            health,
-            yes=flags["yes"],
-            dry_run=flags["dry_run"],
-            wait=not flags["no_wait"],
-            timeout=flags["timeout"],
-        )
+    if (
+        (flags["from_volumes"] or flags["to_latest"])
+        and not flags["claim"]
+        and not output
+        and recover.is_needed(health)
+    ):
+        wanted_source = recover.Wanted(source_flag, flags["identity_secret"])
+        how = {"yes": flags["yes"], "dry_run": flags["dry_run"], "wait": not flags["no_wait"]}
+        recover.run(kube, health, wanted_source, **how, timeout=flags["timeout"])
         return
     if source_flag is None:
         restore.show_options(kube, health, output)
@@ -130,11 +130,16 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
 
 @click.command(cls=Command)
 @options.name
+@click.option("--from-volumes", "source", flag_value="volumes", help="Without a quorum, restore from the volumes.")
+@click.option("--to-latest", "source", flag_value="stream", help="Without a quorum, restore from the change stream.")
+@click.option("--identity-secret", metavar="SECRET", help="The Secret with the private key of an encrypted stream.")
 @click.option("--dry-run", is_flag=True, help="Show what was found, and change nothing.")
-@click.option("-y", "--yes", is_flag=True, help="Don't ask for confirmation before a restore from the volumes.")
+@click.option("-y", "--yes", is_flag=True, help="Don't ask for confirmation before a restore.")
 @click.option("--no-wait", is_flag=True, help="Don't wait until the cluster is running.")
 @options.timeout
-def recover(name: str, *, dry_run: bool, yes: bool, no_wait: bool, timeout: int) -> None:
+def recover(
+    name: str, *, source: str | None, identity_secret: str | None, dry_run: bool, yes: bool, no_wait: bool, timeout: int
+) -> None:
     """Give a cluster its objects back after Velero has restored it, or after its status was lost.
 
     Members that run with a quorum keep running. Otherwise, restored volumes are compared, and the cluster restarts
@@ -142,11 +147,19 @@ def recover(name: str, *, dry_run: bool, yes: bool, no_wait: bool, timeout: int)
     """
     kube = connect()
     from kubectl_etcd import health as healths
-    from kubectl_etcd.recover import run
+    from kubectl_etcd.recover import Wanted, run
 
     health = healths.read(kube, name)
     health.warn()
-    run(kube, health, yes=yes, dry_run=dry_run, wait=not no_wait, timeout=timeout)
+    run(
+        kube,
+        health,
+        Wanted(source or None, identity_secret),
+        yes=yes,
+        dry_run=dry_run,
+        wait=not no_wait,
+        timeout=timeout,
+    )
 
 
 def _source_flag(flags: dict[str, Any]) -> str | None:

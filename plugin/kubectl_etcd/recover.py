@@ -18,12 +18,13 @@ from etcd_operator.etcd.versions import running_version
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, RECOVERING
 from etcd_operator.resources.secret import INITIAL_CLUSTER
-from kubectl_etcd import clusters, etcdctl, orphans, probe, restore, restore_sources
+from kubectl_etcd import clusters, etcdctl, orphans, probe, restore
 from kubectl_etcd import health as healths
 from kubectl_etcd.clusters import label, name_of, namespace_of
 from kubectl_etcd.errors import ForbiddenError, PluginError
 from kubectl_etcd.follow import Progress, follow
 from kubectl_etcd.orphans import CLAIMS, Change
+from kubectl_etcd.restore_sources import Source
 from kubectl_etcd.terminal import BOLD, GOOD, Styled, say, table
 
 if TYPE_CHECKING:
@@ -48,6 +49,13 @@ class Members(NamedTuple):
     serve: bool
 
 
+class Wanted(NamedTuple):
+    """What to restore if no quorum runs: "volumes", "stream", or None if the user hasn't said."""
+
+    source: str | None = None
+    identity_secret: str | None = None
+
+
 def is_needed(health: Health) -> bool:
     """Return whether the status says that objects of the cluster exist which the operator doesn't manage."""
     reasons = {each["reason"] for each in health.status.get("plan", {}).get("blocked", ())}
@@ -55,7 +63,7 @@ def is_needed(health: Health) -> bool:
     return is_interrupted or not reasons.isdisjoint({BlockReason.STALE_OBJECT, BlockReason.STATUS_LOST})
 
 
-def run(kube: Kube, health: Health, *, yes: bool, dry_run: bool, wait: bool, timeout: float) -> None:
+def run(kube: Kube, health: Health, wanted: Wanted, *, yes: bool, dry_run: bool, wait: bool, timeout: float) -> None:
     """Recover the cluster. Raises PluginError, and has changed nothing unless the message says so."""
     cluster = health.cluster
     begun = json.loads(cluster["metadata"].get("annotations", {}).get(RECOVERING, "{}"))
@@ -70,18 +78,18 @@ def run(kube: Kube, health: Health, *, yes: bool, dry_run: bool, wait: bool, tim
             f"the status is of cluster {health.status['clusterID']}, but the members are of {members.cluster_id}. "
             "Run `kubectl etcd runbook StatusLost`"
         )
-    restores = bool(objects.old) and not members.serve
+    source = _source(health, objects, members, wanted) if objects.old and not members.serve else None
     memo = {"uid": objects.old, "paused": begun.get("paused", cluster["spec"].get("paused", False))}
     stages = _stages(kube, objects, members, memo)
-    _describe(health, objects, members, restores=restores)
+    _describe(health, objects, members, source)
     for change in (change for stage in stages for change in stage):  # a missing permission is reported first
         kube.patch(*change, dry_run=True)
     if dry_run:
         say("Dry run: nothing was changed.")
         return
-    if restores and not yes:
+    if source and not yes:
         restore.confirm(health.name)
-    request = _apply(kube, health, stages, memo, restores=restores)
+    request = _apply(kube, health, stages, memo, source)
     if request is not None:
         restore.await_result(kube, health, request, None, wait=wait, timeout=timeout)
     elif wait and not memo["paused"]:
@@ -151,6 +159,25 @@ def _without_quorum(health: Health, objects: Objects) -> Members:
     return Members(ids.pop(), voters, [], health.cluster["spec"]["version"], serve=False)
 
 
+def _source(health: Health, objects: Objects, members: Members, wanted: Wanted) -> Source:
+    """The volumes may be a day old, while the change stream has the last seconds. Only the user knows their age."""
+    backup = health.cluster["spec"].get("backup", {})
+    if wanted.source == "stream" and backup:
+        path = f"{namespace_of(health.cluster)}/{health.name}/{objects.old}"
+        key = {"identitySecretName": wanted.identity_secret} if wanted.identity_secret else {}
+        spec = {"backup": {"target": {"storeName": backup["storeName"], "path": path, "latest": True}, **key}}
+        return Source("from-stream", spec, "the latest write of its change stream", "possibly the last seconds", 0)
+    if wanted.source != "volumes" and (wanted.source or "continuous" in backup):
+        raise PluginError(
+            f"no quorum of {health.name} responds, so it has to be restored. Add --to-latest for its change stream, "
+            "which needs spec.backup and is usually newer, or --from-volumes for the restored volumes"
+        )
+    lost = "all writes since the volumes were copied. A backup may be newer"
+    return Source(
+        "from-volumes", {"volumes": {"clusterID": members.cluster_id}}, "the most up-to-date of its volumes", lost, 0
+    )
+
+
 def _stages(kube: Kube, objects: Objects, members: Members, memo: Json) -> list[list[Change]]:
     cluster = objects.cluster
     saved = cluster.get("status", {}).get("membership", {})
@@ -166,11 +193,11 @@ def _stages(kube: Kube, objects: Objects, members: Members, memo: Json) -> list[
     ]
 
 
-def _describe(health: Health, objects: Objects, members: Members, *, restores: bool) -> None:
+def _describe(health: Health, objects: Objects, members: Members, source: Source | None) -> None:
     if members.serve:
         effect = "none: the members serve, and keep running"
-    elif restores:
-        effect = "no quorum responds, so the cluster is restored from the most up-to-date of its volumes"
+    elif source:
+        effect = f"no quorum responds, so the cluster is restored from {source.description}"
     else:
         effect = "no quorum responds, and the operator starts the members again with their volumes"
     count = sum(map(len, objects.found.values()))
@@ -180,11 +207,12 @@ def _describe(health: Health, objects: Objects, members: Members, *, restores: b
         ("Members", ", ".join((*members.voters, *(f"{name} (learner)" for name in members.learners)))),
         ("Objects", f"{count}, which get the EtcdCluster's new UID" if objects.old else f"{count}, already its own"),
         ("Outage", effect),
+        ("Data loss", source.lost if source else "nothing"),
     )
     table(rows, indent="  ", err=True)
 
 
-def _apply(kube: Kube, health: Health, stages: list[list[Change]], memo: Json, *, restores: bool) -> Json | None:
+def _apply(kube: Kube, health: Health, stages: list[list[Change]], memo: Json, source: Source | None) -> Json | None:
     """Return the EtcdRestore, if one is needed. It exists before the pause ends, so that no member starts first."""
     request = None
     try:
@@ -192,8 +220,8 @@ def _apply(kube: Kube, health: Health, stages: list[list[Change]], memo: Json, *
             for change in stage:
                 kube.patch(*change)
             time.sleep(_SELECTORS_SETTLE)
-        if restores:
-            request = _restore(kube, healths.read(kube, health.name))
+        if source:
+            request = _restore(kube, healths.read(kube, health.name), source)
         resume = {"metadata": {"annotations": {RECOVERING: None}}, "spec": {"paused": memo["paused"]}}
         kube.patch("etcdclusters", health.cluster, resume)
     except PluginError as error:
@@ -203,11 +231,11 @@ def _apply(kube: Kube, health: Health, stages: list[list[Change]], memo: Json, *
     return request
 
 
-def _restore(kube: Kube, health: Health) -> Json:
-    cluster_id = health.status["clusterID"]
-    source = restore_sources.Source("from-volumes", {"volumes": {"clusterID": cluster_id}}, "", "", 0)
-    existing = clusters.naming(kube, "etcdrestores", health.cluster)
-    own = (each for each in existing if each["spec"]["clusterID"] == cluster_id and "volumes" in each["spec"])
+def _restore(kube: Kube, health: Health, source: Source) -> Json:
+    spec = {"clusterID": health.status["clusterID"], **source.spec}
+    own = (
+        each for each in clusters.naming(kube, "etcdrestores", health.cluster) if spec.items() <= each["spec"].items()
+    )
     pending = next((each for each in own if each.get("status", {}).get("phase", "Pending") == "Pending"), None)
     request = pending or kube.create("etcdrestores", restore.manifest(kube, health, source, settings={}, of_backup={}))
     say(f"etcdrestore.etcd-operator.dev/{name_of(request)} created")

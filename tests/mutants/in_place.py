@@ -10,11 +10,13 @@ ALL = (
     ),
     *mutations(
         "plan/facts/restore.py",
-        ("a volume that is older than the stream isn't chosen", "snapshot.revision < streamed:", "False:"),
+        ("a volume that is older than the stream isn't chosen", "streamed and revision < streamed:", "False:"),
+        ("a stream whose end is unknown may be newer", "if streamed == 0 and ", "if False and "),
         ("a backup isn't restored instead of a target", "if settings.target and not found.target", "if False"),
     ),
     *mutations(
-        "resources/restore_pod.py", ("a restore applies the stream", "if restore.target is not None:", "if False:")
+        "resources/restore_pod.py",
+        ("a restore applies the stream", 'fetch.append(f"--to-revision={restore.revision}")', "pass"),
     ),
     *mutations(
         "plan/rules/stream.py", ("the stream stops in an emergency", " and hold(each, Operation.STREAM) is None", "")

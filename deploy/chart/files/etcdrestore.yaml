@@ -109,12 +109,12 @@ spec:
                         path:
                           description: |-
                             The cluster's folder in the store, NAMESPACE/NAME/UID. That is the status.path of an EtcdBackup
-                            without its last part.
+                            without its last part. With the whole path, the restore starts from that backup.
                           type: string
                           maxLength: 1024
                           x-kubernetes-validations:
-                            - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*){1,2}$')
-                              message: use NAMESPACE/NAME or NAMESPACE/NAME/UID, without the name of a backup
+                            - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*){1,3}$')
+                              message: use NAMESPACE/NAME, NAMESPACE/NAME/UID or the status.path of an EtcdBackup
                         time:
                           description: |-
                             Restores all writes that the stream had received by this time, and no later ones. The time

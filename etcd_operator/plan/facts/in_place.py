@@ -95,7 +95,8 @@ def future_target(state: ClusterState, request: RestoreRequest, revision_at_star
     identity, source, target = state.identity, request.spec.source, request.spec.source.target
     if target is None:
         return None
-    is_own = f"{identity.namespace}/{identity.name}/{identity.uid}/".startswith(f"{source.path}/")
+    own = (identity.namespace, identity.name, identity.uid)
+    is_own = all(part == wanted for part, wanted in zip((source.path or "").split("/"), own, strict=False))
     if target.time is not None and target.time > request.created + _CLOCKS_DIFFER:
         then = f"it was {timestamp(request.created)}"
     elif is_own and target.revision is not None and 0 < revision_at_start < target.revision <= last_revision(state):

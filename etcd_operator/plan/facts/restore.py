@@ -314,13 +314,12 @@ def _in_place_problem(
             "Kubernetes itself was restored to an earlier state, so that volume may have the newest data"
         )
         return BlockReason.STATUS_LOST, f"{message}. Delete the EtcdRestore, and restore from that volume"
-    snapshot, backup, streamed = pod.reports.snapshot, state.observed.source_backup, state.takeover.streamed
+    snapshot, backup = pod.reports.snapshot, state.observed.source_backup
     if settings.volumes is None or settings.volumes.claim_name is not None or snapshot is None:
         return None
     way = f"To use the volume anyway, {settings.advice('volumes.claimName')}"
-    if streamed is not None and snapshot.revision < streamed:
-        message = f"{recorded.path} has revision {snapshot.revision}, but the change stream reaches {streamed}"
-        return BlockReason.NO_USABLE_VOLUME, f"{message}. Restore the stream's latest write instead. {way}"
+    if newer := _newer_stream(recorded, snapshot.revision, state.takeover.streamed):
+        return BlockReason.NO_USABLE_VOLUME, f"{newer}. Restore the stream's latest write instead. {way}"
     if isinstance(backup, Unknown):
         return (
             BlockReason.NO_USABLE_VOLUME,
@@ -332,6 +331,15 @@ def _in_place_problem(
         )
         return BlockReason.NO_USABLE_VOLUME, f"{message}. Restore that backup instead. {way}"
     return None
+
+
+def _newer_stream(recorded: Restore, revision: int, streamed: int | None) -> str:
+    """Return why the change stream may have writes that the volume lacks. The best of a majority has them all."""
+    if streamed == 0 and not (recorded.volume and recorded.volume.majority):
+        return f"{recorded.path} has revision {revision}, and the change stream may be newer"
+    if streamed and revision < streamed:
+        return f"{recorded.path} has revision {revision}, but the change stream reaches {streamed}"
+    return ""
 
 
 def _snapshot_problem(

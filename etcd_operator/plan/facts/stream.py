@@ -22,7 +22,10 @@ _FLUSHING = "Waiting for the change stream to upload the last writes before the 
 
 
 def streamed_revision(observed: Observation, epoch: str) -> int | None:
-    """Return the highest revision of this epoch that a restore from the stream is known to reach; None if unknown."""
+    """Return the highest revision of this epoch that a restore from the stream is known to reach.
+
+    0 if the stream has a window whose end is unknown, and None if it has none.
+    """
     reached = None if observed.stream is None else observed.stream.reached
     if reached is not None and reached.epoch == epoch:
         return reached.protected_revision

@@ -5,9 +5,8 @@ from __future__ import annotations
 import base64
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.adoption import ADOPT_FOR
-
 from etcd_operator import pki
+from etcd_operator.api.adoption import ADOPT_FOR
 from kubectl_etcd.adopt.workload import content, secret_data
 from kubectl_etcd.clusters import name_of
 from kubectl_etcd.errors import PluginError

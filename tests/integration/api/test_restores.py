@@ -135,7 +135,7 @@ def test_a_target_is_a_time_a_revision_or_the_latest_write(server, moment, parse
         ({"target": TARGET | {"revision": 7, "latest": True}}, "exactly one of time, revision and latest"),
         ({"target": TARGET | {"time": "2026-12-17T14:02:00"}}, "with seconds and a zone"),
         ({"target": TARGET | {"time": "2026-02-30T14:02:00Z"}}, "with seconds and a zone"),
-        ({"target": TARGET | {"latest": True, "path": "shop/orders/0d7c/nightly"}}, "without the name of a backup"),
+        ({"target": TARGET | {"latest": True, "path": "orders"}}, "use NAMESPACE/NAME"),
         ({**TARGET, "target": TARGET | {"latest": True}}, "move storeName and path into the target"),
     ],
 )

@@ -94,7 +94,7 @@ def test_a_rollback_stops_the_stream_and_offers_it_as_a_source():
     seen = streaming(rolled_back, pod=None, report=None)
     recovery = status_of(seen, decide(seen))["recovery"]
     assert "revision: 900" in recovery["fromStream"]
-    assert "Data loss: at least 10 revisions" in recovery["plan"]
+    assert "at least 10 revisions from before it" in recovery["plan"]
 
 
 @pytest.mark.parametrize(
@@ -158,4 +158,15 @@ def test_a_volume_that_is_older_than_the_stream_is_not_restored(revision, reason
     )
     seen = in_phase(stopped(SERVING), "Restoring", replace(SELECTED, restore=volume), VOLUMES)
     plan = decide(ran(streaming(seen, pod=None, report=None), FIRST, restored(revision)))
+    assert [each.reason for each in plan.blocked] == reasons
+
+
+@pytest.mark.parametrize(("majority", "reasons"), [(False, ["NoUsableVolume"]), (True, [])])
+def test_a_stream_whose_end_a_new_operator_does_not_know_may_be_newer_than_a_minority(majority, reasons):
+    before = stopped(with_status(streaming(), status_of(streaming())))
+    volume = replace(
+        CHOSEN, volume=SourceVolume(A, 1, 1, 1, majority), requested_path=f"volumes/{EPOCH}", store_name=""
+    )
+    seen = in_phase(before, "Restoring", replace(SELECTED, restore=volume), VOLUMES)
+    plan = decide(ran(streaming(seen, pod=None, report=None, reached=None), FIRST, restored()))
     assert [each.reason for each in plan.blocked] == reasons
