@@ -284,7 +284,7 @@ def _problem(spec: Json, status: Json, conditions: dict[str, Json]) -> Problem |
     """Return what keeps etcd from running."""
     scheduled = conditions.get("PodScheduled", {})
     if scheduled.get("status") == "False":
-        return Problem(Cause.UNSCHEDULABLE, scheduled.get("message", "no node takes the Pod"))
+        return Problem(Cause.UNSCHEDULABLE, scheduled.get("message", "the Pod can't be scheduled on any node"))
     if status.get("phase") == "Failed" and status.get("reason"):
         return Problem(Cause.NODE, f"{status['reason']}: {status.get('message', '')}".rstrip(": "))
     in_turn = _up_to_etcd(spec, status, initialized=conditions.get("Initialized", {}).get("status") == "True")

@@ -21,9 +21,9 @@ class Reissue(StrEnum):
     UNREADABLE = "it can't be read"
     KEY_MISMATCH = "it doesn't match its key"
     UNKNOWN_AUTHORITY = "another CA signs now"
-    SUBJECT = "it needs another subject"
-    NAMES = "it needs other names"
-    USAGE = "it needs another usage"
+    SUBJECT = "its subject has to change"
+    NAMES = "its subject alternative names have to change"
+    USAGE = "its key usage has to change"
     DUE = "it is due for renewal"
 
 

@@ -99,7 +99,7 @@ def _outdated(observed: Observation, role: str, ca: Authority) -> str | None:
         each for name in current for each in pki.certificates(observed.secrets[name].data.get(f"{role}.crt", b""))
     ]
     if trusted and pki.key_id(ca.keys.ca.certificate) not in map(pki.key_id, trusted):
-        return "it has another CA than the one that the members trust"
+        return "it has another CA, which the members don't trust"
     return None
 
 

@@ -42,7 +42,7 @@ def stream_health(observed: Observation, record: MembershipRecord) -> StreamHeal
     if backup is None or backup.continuous is None or stream is None:
         return None
     if not observed.cluster.spec.replicas:
-        return StreamHealth(Reason.HIBERNATED, "The cluster hibernates. Its windows can still be restored.")
+        return StreamHealth(Reason.HIBERNATED, "The cluster is hibernated. Its change stream can still be restored.")
     if why := _stopped(observed, record):
         return StreamHealth(Reason.STREAM_NOT_RUNNING, why)
     if stream.report is None or stream.report.epoch != record.epoch:
@@ -91,7 +91,7 @@ def _verdict(report: StreamReport, settings: StreamSettings) -> tuple[Reason, st
 
 
 def _without_base(report: StreamReport) -> tuple[Reason, str]:
-    remedy = "The operator takes a backup, with which a new window begins."
+    remedy = "The operator takes a backup to start a new window."
     if (gap := report.last_gap) is not None and report.need is not None and report.need.reason is NeedReason.GAP:
         missing = f"The change stream lacks the writes between {gap.from_time} and {gap.until_time}"
         return Reason.GAP, f"{missing} (revisions {gap.from_revision} to {gap.until_revision}). {remedy}"

@@ -75,7 +75,7 @@ def run(kube: Kube, health: Health, wanted: Wanted, *, yes: bool, dry_run: bool,
     members = _ask_members(kube, health, objects) or _without_quorum(health, objects)
     if health.status.get("clusterID", members.cluster_id) != members.cluster_id:
         raise PluginError(
-            f"the status is of cluster {health.status['clusterID']}, but the members are of {members.cluster_id}. "
+            f"the status has cluster ID {health.status['clusterID']}, but the members have {members.cluster_id}. "
             "Run `kubectl etcd runbook StatusLost`"
         )
     source = _source(health, objects, members, wanted) if objects.old and not members.serve else None
@@ -169,8 +169,8 @@ def _source(health: Health, objects: Objects, members: Members, wanted: Wanted) 
         return Source("from-stream", spec, "the latest write of its change stream", "possibly the last seconds", 0)
     if wanted.source != "volumes" and (wanted.source or "continuous" in backup):
         raise PluginError(
-            f"no quorum of {health.name} responds, so it has to be restored. Add --to-latest for its change stream, "
-            "which needs spec.backup and is usually newer, or --from-volumes for the restored volumes"
+            f"no quorum of {health.name} responds, so it has to be restored. Add --to-latest to use its change "
+            "stream, or --from-volumes to use the restored volumes. The stream is usually newer, and needs spec.backup"
         )
     lost = "all writes since the volumes were copied. A backup may be newer"
     return Source(
@@ -195,7 +195,7 @@ def _stages(kube: Kube, objects: Objects, members: Members, memo: Json) -> list[
 
 def _describe(health: Health, objects: Objects, members: Members, source: Source | None) -> None:
     if members.serve:
-        effect = "none: the members serve, and keep running"
+        effect = "none: the members have a quorum and keep running"
     elif source:
         effect = f"no quorum responds, so the cluster is restored from {source.description}"
     else:
@@ -205,7 +205,7 @@ def _describe(health: Health, objects: Objects, members: Members, source: Source
     rows = (
         ("Cluster", f"{members.cluster_id}, etcd {members.version}"),
         ("Members", ", ".join((*members.voters, *(f"{name} (learner)" for name in members.learners)))),
-        ("Objects", f"{count}, which get the EtcdCluster's new UID" if objects.old else f"{count}, already its own"),
+        ("Objects", f"{count}, which get the EtcdCluster's new UID" if objects.old else f"{count}, no change of owner"),
         ("Outage", effect),
         ("Data loss", source.lost if source else "nothing"),
     )

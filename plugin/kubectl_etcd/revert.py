@@ -81,7 +81,7 @@ def undoing(kube: Kube, health: Health, wanted: str | None) -> RevertSpec:
     if "undo" not in status:
         raise PluginError(f"EtcdRevert {name} has recorded no write. `kubectl etcd history` shows what has changed")
     if spec.after_rollback != parse.cluster(health.cluster).record.accepted_rollback:
-        raise PluginError(f"{health.name} was rolled back after EtcdRevert {name}, so that can't be undone")
+        raise PluginError(f"{health.name} was rolled back after EtcdRevert {name}, which can't be undone now")
     if status.get("attempts", 1) > 1:
         warn(f"EtcdRevert {name} was interrupted. Keys that a lost Pod wrote may stay: check `kubectl etcd history`")
     keys = RevertSpec(spec.cluster_name, spec.cluster_id, spec.after_rollback, spec.prefix, spec.key)
@@ -132,7 +132,7 @@ def describe(kube: Kube, health: Health, planned: Planned, *, time: datetime | N
         ("Until", until),
     ]
     if spec.undo:
-        rows = [("Back to", "what the keys were before that revert. Other writes stay")]
+        rows = [("Back to", "the values from before that revert. Other writes stay")]
     if plan["gapUntil"]:
         unknown = f"deletions up to revision {plan['gapUntil']}. Keys that were deleted on purpose come back, too"
         rows.append(("Unknown", Styled(unknown, WARN)))

@@ -33,7 +33,7 @@ _identity = click.option("--identity-secret", metavar="SECRET", help="The Secret
 @click.option(
     "--from-revision", type=_REVISION, metavar="N", help="Where to begin. Default: the last 50,000 revisions."
 )
-@click.option("--each-key", is_flag=True, help="Show each key on its own, instead of sums.")
+@click.option("--each-key", is_flag=True, help="Show a row for each key instead of totals.")
 @click.option("--values", is_flag=True, help="Show each key with its value.")
 @click.option("--limit", type=click.IntRange(1, 100_000), default=20, show_default=True, metavar="N", help="Rows.")
 @_identity
@@ -41,7 +41,7 @@ _identity = click.option("--identity-secret", metavar="SECRET", help="The Secret
 def history(name: str, prefix: str | None, *, key: str | None, output: str | None, **flags: Any) -> None:
     r"""Show when keys were created, changed or deleted.
 
-    It marks mass changes, and prints the command that takes the largest one back. In keys, write any byte as \xff, and
+    It marks mass changes, and prints the command that reverts the largest one. In keys, write any byte as \xff, and
     a backslash as \\.
     """
     if (prefix is None) == (key is None):
@@ -73,11 +73,11 @@ def history(name: str, prefix: str | None, *, key: str | None, output: str | Non
 @click.option("--to-revision", type=_REVISION, metavar="N", help="The last revision before the mistake.")
 @click.option("--to-time", metavar="TIME", help="A time before the mistake. It needs spec.backup.continuous.")
 @click.option(
-    "--from-backup", metavar="[BACKUP]", is_flag=False, flag_value=_NEWEST, help="An EtcdBackup. Alone: the newest."
+    "--from-backup", metavar="[BACKUP]", is_flag=False, flag_value=_NEWEST, help="An EtcdBackup, or the newest one."
 )
-@click.option("--until-revision", type=_REVISION, metavar="N", help="The end of the mistake. Default: a proposal.")
+@click.option("--until-revision", type=_REVISION, metavar="N", help="The last bad revision. Proposed if omitted.")
 @click.option(
-    "--undo", metavar="[REVERT]", is_flag=False, flag_value=_NEWEST, help="Take an EtcdRevert back. Alone: the last."
+    "--undo", metavar="[REVERT]", is_flag=False, flag_value=_NEWEST, help="Undo an EtcdRevert, by default the last."
 )
 @click.option(
     "--limit", type=click.IntRange(0), default=10, show_default=True, metavar="N", help="Keys to list of each kind."

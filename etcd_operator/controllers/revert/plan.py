@@ -197,8 +197,8 @@ def _outdated(observed: RevertObservation) -> str:
     if (rollback := cluster.record.accepted_rollback) != spec.after_rollback:
         way = f'set afterRollback to "{rollback}"' if rollback else "remove afterRollback"
         return (
-            f"afterRollback doesn't name the last rollback of {spec.cluster_name}, so the revisions may mean other "
-            f"writes. If you have taken them from its current history, {way} in a new EtcdRevert"
+            f"afterRollback doesn't name the last rollback of {spec.cluster_name}, so the revisions may refer to "
+            f"different writes. If you took them from its current history, {way} in a new EtcdRevert"
         )
     return ""
 
