@@ -124,7 +124,7 @@ def _fingerprint(events: Iterable[rpc_pb2.Event]) -> bytes:
 
 
 def _contents(store: Store, segments: Sequence[Segment], identities: Sequence[Any]) -> Iterator[tuple[Segment, bytes]]:
-    """Yield the frames of each segment, and download the next ones meanwhile."""
+    """Yield the frames of each segment, and download and unpack the next ones meanwhile."""
     waiting: deque[tuple[Segment, Future[bytes]]] = deque()
     pool = ThreadPoolExecutor(_READERS)
 
@@ -132,13 +132,12 @@ def _contents(store: Store, segments: Sequence[Segment], identities: Sequence[An
         segment, download = waiting.popleft()
         store.require_time()
         with _naming(segment):
-            timeline = segment.folder.rpartition("/")[2]
-            return segment, formats.unpack(f"{timeline}/{segment.name}", download.result(), identities)
+            return segment, download.result()
 
     try:
         for segment in segments:
-            waiting.append((segment, pool.submit(_download, store, segment)))
-            while len(waiting) > 2 * _READERS or sum(each.size for each, _ in waiting) > _AHEAD:
+            waiting.append((segment, pool.submit(_download, store, segment, identities)))
+            while len(waiting) > 2 * _READERS or sum(each.size + each.name.size for each, _ in waiting) > _AHEAD:
                 yield first()
         while waiting:
             yield first()
@@ -146,12 +145,13 @@ def _contents(store: Store, segments: Sequence[Segment], identities: Sequence[An
         pool.shutdown(wait=False, cancel_futures=True)
 
 
-def _download(store: Store, segment: Segment) -> bytes:
+def _download(store: Store, segment: Segment, identities: Sequence[Any]) -> bytes:
     if not 0 < segment.size <= formats.LARGEST:
         raise DamagedError(f"it has {segment.size} bytes")
     blocks: list[bytes] = []
     store.read_range(segment.key, 0, segment.size, blocks.append)
-    return b"".join(blocks)
+    identity = f"{segment.folder.rpartition('/')[2]}/{segment.name}"
+    return formats.unpack(identity, b"".join(blocks), identities, segment.name.size)
 
 
 @contextmanager

@@ -77,13 +77,13 @@ class Resolved:
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields of `Target` in the reports."""
-        added = sum(each.name.size for each in self.segments)
+        added = sum(each.name.size for each in self.segments)  # the row of a short key takes up to four times as much
         return {
             "targetRevision": self.revision,
             "targetTime": time_text(self.time) if self.time else "",
             "usersAsOf": write_time(self.base.created),
             "timeline": self.timeline,
-            "targetBytes": self.base.snapshot.size + 2 * added,  # a small row takes twice the room of its event
+            "targetBytes": self.base.snapshot.size * 9 // 8 + 4 * added,
             "arriving": self.arriving,
         }
 

@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import struct
 import tempfile
+from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.revisions import read_revisions
+from etcd_backup.catalog.streams import runs_of
 from etcd_backup.commands.fetch import fetch, local_errors, new_file
 from etcd_backup.errors import DamagedError
 from etcd_backup.formats.bbolt import TOMBSTONE, read_contents, reading_rows
@@ -90,7 +92,14 @@ class Fold:
         self._leases: set[int] = set()
         self._shared: dict[bytes, bytes] | None = None  # the base's own revision, if the stream has it
         overlaps = any(each.name.first <= self._start <= each.name.last for each in resolved.segments)
-        for revision in self._revisions(self._start - overlaps):
+        for revision in read_revisions(
+            store,
+            resolved.segments,
+            identities,
+            after=self._start - overlaps,
+            until=resolved.revision,
+            leases=self._durations,
+        ):
             if revision.number == self._start:
                 self._shared = {event.kv.key: _value(event) for event in revision.events}
             elif not history:
@@ -106,9 +115,18 @@ class Fold:
                 write_snapshot(file, buckets)
             return read_contents(file)
 
-    def _revisions(self, after: int) -> Iterator[Revision]:
-        segments, until = self._resolved.segments, self._resolved.revision
-        return read_revisions(self._store, segments, self._identities, after=after, until=until, leases=self._durations)
+    def _surviving(self) -> Iterator[Revision]:
+        """Read those segments again that have a row of the result."""
+        target = self._resolved.revision
+        wanted = sorted({target, *map(pages.revision_of, self._changes.newest.values())})
+        segments = [
+            each
+            for each in self._resolved.segments
+            if self._history or bisect_left(wanted, each.name.first) < bisect_right(wanted, each.name.last)
+        ]
+        for run in runs_of(each.name for each in segments):
+            after, until = max(run.start, self._start), min(run.last, target)
+            yield from read_revisions(self._store, segments, self._identities, after=after, until=until)
 
     def _keys(self, database: pages.Database) -> Iterator[Row]:
         replaced, newest = self._changes.replaced, self._changes.newest
@@ -124,7 +142,7 @@ class Fold:
                 f"{self._resolved.base.path} and the change stream have different data at revision {self._start}",
                 "restore that backup without a target, or from another base",
             )
-        for number, _, _, events in self._revisions(self._start):
+        for number, _, _, events in self._surviving():
             keeps_all = self._history or number == self._resolved.revision  # etcd takes its revision from the last row
             for position, event in enumerate(events):
                 row = _ROW.pack(number, b"_", position)

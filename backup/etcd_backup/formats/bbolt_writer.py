@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     Row = tuple[bytes, bytes]
 
 _PAGE = 4096
-_LEAF_BYTES = 4 * _PAGE
-"""A leaf of one page would waste a quarter of it with values of 1 KiB."""
+_LEAF_BYTES = 8 * _PAGE
+"""A leaf ends with the row that takes it beyond this size, so the rest of its last page wastes at most an eighth."""
 
 _CHILDREN = 120
 _IS_META = 4
@@ -55,12 +55,11 @@ class _Writer:
         leaf: list[Row] = []
         size = HEADER.size
         for row in rows:
-            more = LEAF.size + len(row[0]) + len(row[1])
-            if leaf and size + more > _LEAF_BYTES:
+            if size > _LEAF_BYTES:
                 level.append((leaf[0][0], self._leaf(leaf, are_buckets)))
                 leaf, size = [], HEADER.size
             leaf.append(row)
-            size += more
+            size += LEAF.size + len(row[0]) + len(row[1])
         level.append((leaf[0][0] if leaf else b"", self._leaf(leaf, are_buckets)))
         while (count := len(level)) > 1:
             branches = -(-count // _CHILDREN)  # in even shares: bbolt panics on a branch with one child

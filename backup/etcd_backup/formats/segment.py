@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 VERSION = 1
 _MAGIC = b"etcd-stream\n"
+_LONGEST_HEAD = 1024
 _FRAME = struct.Struct(">cQI")  # kind, time, size
 _REVISION = struct.Struct(">q")
 
@@ -117,12 +118,13 @@ def pack(identity: str, frames: Iterable[bytes], recipients: Sequence[Any]) -> b
     return pyrage.encrypt(content, recipients) if recipients else content
 
 
-def unpack(identity: str, stored: bytes, identities: Sequence[Any]) -> bytes:
-    """Return the frames of a stored segment. Raises DamagedError, or InputError if no private key opens it."""
+def unpack(identity: str, stored: bytes, identities: Sequence[Any], size: int) -> bytes:
+    """Return the frames of a segment, of about `size` bytes. Raises DamagedError, or InputError for a wrong key."""
     decompressor = zstd.ZstdDecompressor()
     try:
         content = decompressor.decompress(
-            _decrypt(stored, identities) if identity.endswith(".age") else stored, max_length=LARGEST
+            _decrypt(stored, identities) if identity.endswith(".age") else stored,
+            max_length=min(size + _LONGEST_HEAD, LARGEST),
         )
     except zstd.ZstdError as error:
         raise DamagedError(f"it can't be decompressed: {error}") from error

@@ -106,7 +106,8 @@ def test_verify_compares_the_stream_with_the_next_backup(site, store, location, 
         identities = read_identities(tmp_path / "identity")
         for each in segments_of(store):
             name = "/".join(each.key.split("/")[-2:])
-            changed = segment.unpack(name, store.get(each.key), identities).replace(b"amount=1000", b"amount=9000")
+            frames = segment.unpack(name, store.get(each.key), identities, each.name.size)
+            changed = frames.replace(b"amount=1000", b"amount=9000")
             store.put(each.key, segment.pack(name, [changed], [identities[0].to_public()]))
         failed = agent.run(*verify)
         assert (failed.exit_code, failed.document["state"]) == (6, "Verified")

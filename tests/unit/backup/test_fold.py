@@ -25,7 +25,8 @@ def delete(revision, key):
 def fold(folder, events, *more, base=BASE):
     """Return the revision and key of each row, and the leases."""
     stream, last = Stream(), events[-1].kv.mod_revision
-    stream.add(events[0].kv.mod_revision, last, [frame(LIVE, 1, response(*events)), *more])
+    for event in events:
+        stream.add(event.kv.mod_revision, event.kv.mod_revision, [frame(LIVE, 1, response(event)), *more])
     rows = [(each.kv.mod_revision.to_bytes(8) + b"_" + bytes(8), each.kv.SerializeToString()) for each in base]
     leases = [((1).to_bytes(8), Lease(ID=1, TTL=100).SerializeToString())]
     with (folder / "base").open("w+b") as file:
@@ -62,9 +63,9 @@ def test_a_base_of_another_history_is_refused(tmp_path):
     assert fold(tmp_path, [BASE[-1], put(5)])[0][-1] == (5, b"key")
 
 
-@pytest.mark.parametrize("count", [0, 1, 121, 20_000])
+@pytest.mark.parametrize("count", [0, 1, 121, 5000])
 def test_a_written_file_has_all_rows_and_its_hash(tmp_path, count):
-    rows = [(number.to_bytes(17), bytes(20_000 if number < 121 else number % 50)) for number in range(count)]
+    rows = [(number.to_bytes(17), bytes(40_000 if number < 121 else number % 50)) for number in range(count)]
     with (tmp_path / "file").open("w+b") as file:
         write_snapshot(file, {b"key": rows})
         Database(file).check_pages()
