@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -148,8 +149,9 @@ class _Search:
         deadline = time.monotonic() + (_REVISION_WAIT if self.wanted.time is None else _TIME_WAIT)
         while True:
             views = [self._view(*each, whole=False) for each in timelines[-1 if self.wanted == LATEST else 0 :]]
-            if found := self._find(views):
-                return found
+            with suppress(UnreachableError):
+                if found := self._find(views):
+                    return found
             if not self._is_on_its_way(views[-1]) or time.monotonic() > deadline:
                 break
             self.store.require_time()

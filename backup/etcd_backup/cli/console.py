@@ -148,6 +148,9 @@ class Console(AbstractContextManager["Console"]):
                 short["skipped"] = [*skipped[:_FEW], f"{len(skipped) - _FEW} more"]
             if len(_line(short)) > LARGEST:  # the lineage grows with each cluster of this name
                 short["manifest"].pop("lineage", None)
+            if len(_line(short)) > LARGEST:  # the streamer reports these, too
+                short["manifest"].pop("stream", None)
+                short.pop("streamTest", None)
             self._result_file.write_bytes(_line(short))
 
 

@@ -124,7 +124,7 @@ def show_stream_test(console: Console, store: Store, manifest: Manifest, test: S
     if record:
         try:
             verify_stream.record(store, manifest, test)
-        except StoreError as error:
+        except (DamagedError, StoreError) as error:
             console.note(f"Warning: the test of the change stream can't be stored: {error}")
 
 

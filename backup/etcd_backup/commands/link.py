@@ -24,8 +24,8 @@ _PROOF = 15.0
 def link_of(store: Store, path: StreamPath, access: Access, member: Member) -> Link | None:
     """Return the end of the newest timeline, unless `member` has another history. Call it before the snapshot.
 
-    After a compaction, the history can't be compared. Such a backup only counts if the stream goes on from that end
-    without a gap, and a restore compares it with the stream. No fault of the stream keeps a backup from being taken.
+    After a compaction or very many writes, the history isn't compared. Such a backup only counts if the stream goes on
+    from that end without a gap, and a restore compares the two. No fault of the stream keeps a backup from being taken.
     """
     try:
         return _link(store, path, access, member)
@@ -42,10 +42,10 @@ def _link(store: Store, path: StreamPath, access: Access, member: Member) -> Lin
         return None
     with connected(access, member.endpoint, largest_message=LARGEST_RESPONSE) as connection:
         behind = head(connection).revision - last.name.last
-        if not 0 <= behind <= MOST_BEHIND:
+        if behind < 0:
             return None
         with suppress(GapError):
-            if last.name.digest != NO_DIGEST:
+            if last.name.digest != NO_DIGEST and behind <= MOST_BEHIND:
                 events = events_at(connection, last.name.last, within=_PROOF)
                 if digest(timeline.salt, events) != last.name.digest:
                     return None

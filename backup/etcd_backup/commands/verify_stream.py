@@ -192,8 +192,10 @@ def _serve(programs: Programs, snapshot: Path) -> None:
 
 
 def record(store: Store, manifest: Manifest, test: StreamTest) -> None:
-    """Store the result for the streamer's report. Names alone don't replace the result of a real test."""
+    """Store a result about the newest timeline for the streamer's report. Names alone don't replace a real test."""
     path = stream_of(manifest)
+    if manifest.link is None or [each.id for each in read_timelines(store, path)[-1:]] != [manifest.link.timeline]:
+        return
     earlier = read_test_result(store, path)
     if test.method is not Method.NAMES or not test.passed or earlier is None or earlier.method is Method.NAMES:
         store.put(path.key(TEST_RESULT), json.dumps({"streamTest": test.to_json()}).encode())

@@ -54,6 +54,7 @@ class Streamer:
         self._uploaded_bytes = self._uploaded_segments = 0
         self._started = time.time_ns()
         self._answered = time.monotonic()
+        self._ended = False
         self._bug: BaseException | None = None
 
     def stop(self) -> None:
@@ -74,6 +75,7 @@ class Streamer:
             following.join(0.05)
         self._follower.finish()
         is_uploaded = self._spool.await_empty(stopped + FLUSH_SECONDS - _EXITING - time.monotonic())
+        self._ended = True
         if self._bug is not None:
             raise self._bug
         failure = next(iter(self._store_errors.values()), None)
@@ -163,7 +165,8 @@ class Streamer:
     def _follow(self) -> None:
         self._spool.await_empty()  # what an earlier process has left is the end of the timeline
         while not self._succeeds("position", self._continue):
-            time.sleep(_RETRY)
+            if self._shared.stop.wait(_RETRY):
+                return
         self._follower.run()
 
     def _continue(self) -> None:
@@ -174,7 +177,7 @@ class Streamer:
             self._follower.continue_from(position)
 
     def _upload(self) -> None:
-        while True:
+        while not self._ended:
             if not self._succeeds("upload", self._upload_first):
                 time.sleep(_RETRY)
 
@@ -190,7 +193,7 @@ class Streamer:
 
     def _survey(self) -> None:
         polls = 0
-        while True:
+        while not self._shared.stop.is_set():
             timeline = self._timeline()
             is_awaited = timeline is None or self._inventory.need(timeline, self._shared.users) is not None
             if is_awaited or polls % _POLLS_PER_REFRESH == 0 or "refresh" in self._store_errors:

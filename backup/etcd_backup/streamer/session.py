@@ -6,6 +6,7 @@ import threading
 import time
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.revisions import Mark
@@ -34,6 +35,7 @@ _STALLED = 15.0
 
 _LAST_MARK, _LAST_EVENTS = 1.5, 8.0
 _LEASE_CALLS = 1.0
+_MOST_UNKNOWN = 10_000
 _SLOW_TICKS, _LONGEST_SLOW = 6, 30.0
 
 
@@ -47,6 +49,7 @@ class Shared:
 
     users: tuple[str, float] = ("", 0.0)
     test_key: str = ""
+    unknown_leases: set[int] = field(default_factory=set)
     reconnect: threading.Event = field(default_factory=threading.Event)
     stop: threading.Event = field(default_factory=threading.Event)
 
@@ -165,9 +168,14 @@ class Session:
             self._durations |= calls.lease_seconds(self._member, unknown, within=_LEASE_CALLS) if unknown else {}
 
     def _take_durations(self, leases: set[int]) -> dict[int, int]:
-        """Each segment has the leases of its own keys, and an ID may be granted again. So they are forgotten."""
+        """Each segment has the leases of its own keys, and an ID may be granted again. So they are forgotten.
+
+        A lease without an answer, as during an election, goes into a later segment.
+        """
+        leases = leases | self._shared.unknown_leases
         self._learn(leases)
         with self._asking:
+            self._shared.unknown_leases = set(islice(leases - self._durations.keys(), _MOST_UNKNOWN))
             return {each: seconds for each in leases if (seconds := self._durations.pop(each, 0)) > 0}
 
     def _is_tested(self) -> bool:

@@ -4,21 +4,28 @@ import itertools
 import shutil
 import signal
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
+import boto3.session
 import pyrage
 import pytest
 
 from e2e.support import etcd_process
 from e2e.support.store_faults import Fault
 from etcd_backup.catalog.streams import read_timelines, scan_segments
+from etcd_backup.errors import StoreError
+from etcd_backup.etcd.members import Access
 from etcd_backup.formats.timeline import StreamPath
+from etcd_backup.store.s3 import Store
+from etcd_backup.streamer import process, spool
+from etcd_backup.streamer.settings import Settings
 from etcd_operator.agent_api.stream import NeedReason, nearest_targets
 from tests.integration.backup import survivors
 from tests.integration.backup.streams import CLUSTER, Streamed, compact, head, now, pairs, restore, streamed, write
-from tests.integration.backup.survivors import leader_first
+from tests.integration.backup.survivors import leader_first, until
 
 STREAM = StreamPath(CLUSTER, "u1")
 
@@ -91,6 +98,51 @@ def test_the_spool_outlasts_the_store_and_the_process(site, location, proxy, tmp
         report = streamer.reach(write(member, 1))
         assert (report.last_gap, report.store_error) == (None, "")
         assert_restores(agent, site, member)
+
+
+def test_a_full_spool_stops_the_watch_until_the_store_is_back(site, location, proxy, tmp_path, monkeypatch):
+    (member,) = site.cluster(1)
+    monkeypatch.setattr(spool, "SPOOL_BYTES", 1)
+    access = Access((f"http://127.0.0.1:{member.client_port}",))
+    settings = Settings(STREAM, lambda: access, note=lambda _: None, interval=1, window=3600)
+    streamer = process.Streamer(Store(replace(location, endpoint_url=proxy.url)), settings, tmp_path)
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(streamer.run)
+        try:
+            until(lambda: streamer.report()["uploadedSegments"])
+            proxy.inject("PutObject", itertools.repeat(Fault.BUSY))
+            until(lambda: write(member, 1) and streamer.report()["storeError"] and streamer.report()["etcdError"])
+            spooled, revision = streamer.report()["spooledBytes"], write(member, 20)
+            assert "the spool is full" in streamer.report()["etcdError"]["message"]
+            assert streamer.report()["spooledBytes"] == spooled
+            monkeypatch.undo()
+            proxy.inject("", ())
+            until(lambda: streamer.report()["protectedRevision"] == revision)
+            assert streamer.report()["lastGap"] is None
+        finally:
+            streamer.stop()
+        running.result()
+
+
+def test_refused_keys_end_the_streamer(location, tmp_path, monkeypatch):
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "rotated")
+    monkeypatch.setattr(boto3.session, "Session", boto3.session.Session.__wrapped__)
+    monkeypatch.setattr(process, "_REFUSED", 0)
+    settings = Settings(STREAM, access=None, note=lambda _: None, interval=1, window=3600)
+    with pytest.raises(StoreError) as raised:
+        process.Streamer(Store(location), settings, tmp_path).run()
+    assert raised.value.code == "WrongSecretKey"
+
+
+def test_a_response_that_is_too_large_gives_a_gap(site, location, tmp_path):
+    (member,) = site.cluster(1)
+    with streamed(location, tmp_path, [member]) as agent:
+        streamer = agent.stream()
+        streamer.reach(before := write(member, 1))
+        streamer.stop()
+        after = write(member, 60, bytes(1_200_000))
+        gap = agent.stream().until(lambda report: report.last_gap).last_gap
+        assert (gap.from_revision, gap.until_revision) == (before, after)
 
 
 def test_a_stop_flushes_and_a_hibernation_loses_no_window(site, location, tmp_path):

@@ -6,7 +6,7 @@ from etcd_backup.catalog.listing import find
 from etcd_backup.catalog.targets import LATEST, Wanted, resolve
 from etcd_backup.cli import options
 from etcd_backup.errors import InputError, RejectedError, UnreachableError
-from etcd_backup.formats.segment import CAUGHT_UP, LIVE, frame
+from etcd_backup.formats.segment import CAUGHT_UP, LIVE, frame, pack, unpack
 from tests.unit.backup.memory_store import MemoryStore
 from tests.unit.backup.streams import Stream, at, put, response
 
@@ -128,6 +128,18 @@ def test_a_time_without_the_streamer_and_without_writes_is_reached(stream):
     stream.write(0)
     stream.write(2, kind=CAUGHT_UP)
     assert target(stream.store, Wanted(time=at(1000))) == ("second", 16)
+
+
+def test_a_time_whose_segment_is_still_to_arrive_is_awaited(stream, monkeypatch):
+    last = stream.segments[-1].key
+    running = last.replace("-end", "")
+    name = "/".join(running.split("/")[-2:])
+    frames = unpack(name.replace(".zst", "-end.zst"), stream.store.get(last), (), 10_000)
+    stream.store.delete(last)
+    stream.store.put(running, pack(name, [frames], ()))
+    monkeypatch.setattr("time.time_ns", lambda: at(18))
+    monkeypatch.setattr("time.sleep", lambda _: stream.write(5))
+    assert target(stream.store, Wanted(time=at(17))) == ("second", 18)
 
 
 def test_without_a_stream_only_a_target_is_refused():
