@@ -26,7 +26,13 @@ ALL = (
         "../backup/etcd_backup/catalog/targets.py",
         ("the latest write isn't one before a gap", " and view.windows[-1].run == view.runs[-1] else", " else"),
         ("a revision that was caught up has no time", "elif entry.live and marked", "elif marked"),
-        ("a revision of two timelines is refused", "if len(fitting) > 1:", "if False:"),
+        ("a revision of two timelines is refused", "if len(fitting) > 1 or (", "if False and ("),
+        ("a discarded revision is refused", "(fitting and _may_be_reused(", "(False and _may_be_reused("),
+        (
+            "the latest write is not before a backup",
+            "if window and (self.chosen.snapshot",
+            "if False and (self.chosen.snapshot",
+        ),
     ),
     *mutations(
         "../backup/etcd_backup/catalog/stream_retention.py",

@@ -158,9 +158,18 @@ def is_superseded(timeline: Timeline, segments: Sequence[Segment], backup: Manif
     last = last_of(segments)
     if timeline.cluster_id in backup.replaces_cluster_ids and timeline.cluster_id != backup.source.cluster_id:
         return True
-    if last and backup.link and backup.link.timeline == timeline.id and backup.snapshot.revision > last.name.last:
+    if last is None:
+        return began(backup) > nanoseconds(timeline.created)
+    # A streamer that has lost etcd still uploads a last segment. So its mark counts, but that has another clock.
+    is_linked = backup.link is not None and backup.link.timeline == timeline.id
+    if backup.snapshot.revision > last.name.last and (is_linked or began(backup) > last.name.protected):
         return True
-    return backup.created - timedelta(seconds=backup.seconds) > (last.modified if last else timeline.created)
+    return began(backup) > nanoseconds(last.modified)
+
+
+def began(backup: Manifest) -> int:
+    """Return a time that isn't after the snapshot was taken."""
+    return nanoseconds(backup.created - timedelta(seconds=backup.seconds))
 
 
 def read_test_result(store: Store, path: StreamPath) -> StreamTest | None:

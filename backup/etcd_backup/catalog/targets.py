@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.revisions import Mark, Revision, read_entries
 from etcd_backup.catalog.streams import (
+    began,
     is_arriving,
     is_superseded,
     last_of,
@@ -40,7 +41,7 @@ _SLACK = 3 * SECOND
 _TIME_WAIT, _REVISION_WAIT, _POLL = 75.0, 15.0, 2.0
 """Seconds to wait for a segment that is still to arrive. That of an idle cluster takes a minute."""
 
-_MOST_NEAREST = 2
+_MOST_NEAREST, _MOST_LATER = 2, 12
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +68,10 @@ LATEST = Wanted()
 
 @dataclass(frozen=True, slots=True)
 class Resolved:
-    """`segments` have the revisions from that of `base` to `revision`. `time` is 0 if it isn't known."""
+    """`segments` have the revisions from that of `base` to `revision`. `time` is 0 if it isn't known.
+
+    `later` are the next segments, which may know a lease that etcd didn't report in time.
+    """
 
     base: Manifest
     revision: int
@@ -75,6 +79,7 @@ class Resolved:
     timeline: str = ""
     segments: tuple[Segment, ...] = ()
     arriving: bool = False
+    later: tuple[Segment, ...] = ()
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields of `Target` in the reports."""
@@ -185,17 +190,24 @@ class _Search:
             return None
         if (revision := self.wanted.revision) is not None:
             fitting = [each for each in windows if each[1].first_revision <= revision <= each[1].run.last]
-            if len(fitting) > 1:
+            if len(fitting) > 1 or (fitting and _may_be_reused(revision, fitting[0][0], views)):
                 choices = tuple(_reachable(each, revision, each.run.end) for _, each in fitting[:_MOST_NEAREST])
-                cause = f"revision {revision} exists on several timelines: give the path of a base backup"
+                cause = f"revision {revision} may exist on several timelines: give the path of a base backup"
                 raise UnreachableError(cause, choices)
             return self._reached(*fitting[0], revision, 0) if fitting else None
         return self._latest(views[-1])
 
     def _latest(self, view: _View) -> Resolved | None:
         window = view.windows[-1] if view.windows and view.windows[-1].run == view.runs[-1] else None
-        if not (window and self.chosen in window.bases) and is_superseded(view.timeline, view.segments, self.chosen):
-            return _alone(self.chosen)
+        if not (window and self.chosen in window.bases):
+            if is_superseded(view.timeline, view.segments, self.chosen):
+                return _alone(self.chosen)
+            if window and (self.chosen.snapshot.revision > window.run.last or began(self.chosen) > window.run.end):
+                raise UnreachableError(
+                    f"the latest write can't be restored: {self.chosen.path} doesn't belong to the change stream, and "
+                    "either may have the later data. Choose a revision, or a backup by its whole path",
+                    (_reachable(window, window.run.last, window.run.end), _snapshot(self.chosen)),
+                )
         return self._reached(view, window, window.run.last, window.run.end) if window else None
 
     def _reached(self, view: _View, window: Window, revision: int, moment: int) -> Resolved | None:
@@ -210,7 +222,8 @@ class _Search:
             last = next(each for each in needed if each.name.last >= revision)
             moment = max(moment, self._time_of(last, revision))
         moment = moment or (0 if needed else time_of(base))
-        return Resolved(base, revision, moment, view.timeline.id, tuple(needed), view.arriving)
+        later = tuple(each for each in view.segments if each.name.first > revision)[:_MOST_LATER]
+        return Resolved(base, revision, moment, view.timeline.id, tuple(needed), view.arriving, later)
 
     def _time_of(self, segment: Segment, revision: int) -> int:
         entries = read_entries(self.store, [segment], self.identities, after=segment.name.first - 1)
@@ -269,6 +282,15 @@ class _Search:
             why = "the change stream has no base backup before it"
         nearest = tuple(_reachable(window, revision, moment) for moment, revision, window in (*before, *after))
         return UnreachableError(f"{self.wanted} can't be restored: {why}", nearest or (_snapshot(self.chosen),))
+
+
+def _may_be_reused(revision: int, view: _View, views: Sequence[_View]) -> bool:
+    """Return whether a later timeline may have other data at a revision.
+
+    A rollback keeps the cluster ID, and the streamer may have missed the first writes after it.
+    """
+    later = (each for each in views[views.index(view) + 1 :] if each.runs and revision <= each.runs[-1].last)
+    return any(it.runs[0].start <= revision or it.timeline.cluster_id == view.timeline.cluster_id for it in later)
 
 
 def _resumption(entries: Iterable[object], run: Run) -> tuple[int, int]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.listing import Backup, State, find, not_replaced
-from etcd_backup.catalog.targets import LATEST, resolve
+from etcd_backup.catalog.targets import LATEST, Wanted, resolve
 from etcd_backup.errors import (
     DamagedError,
     NotFoundError,
@@ -17,7 +17,7 @@ from etcd_backup.formats.layout import checked_key, checked_path
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_backup.catalog.targets import Resolved, Wanted
+    from etcd_backup.catalog.targets import Resolved
     from etcd_backup.cli.console import Console
     from etcd_backup.commands.snapshot_file import SnapshotFile
     from etcd_backup.formats.manifest import Manifest
@@ -59,13 +59,13 @@ def resolved(
     """
     found, backups = _backup_or_file(console, store, path)
     if not isinstance(found, Backup):
-        if wanted is not None:
+        if wanted is not None and wanted.revision != found.to_json()["manifest"]["snapshot"]["revision"]:
             raise UnreachableError(f"{wanted} can't be restored: {path} is a snapshot file, which has no change stream")
         return found, None
     exact = str(found.path) == _key(path)
     if exact and wanted is None:
         return found, None
-    if exact and found.state is State.FAILED:
+    if exact and found.state is State.FAILED and wanted != Wanted(revision=readable(found).snapshot.revision):
         raise DamagedError(f"{found.path} can't be a base, because its restore test has failed")
     target = resolve(store, backups, readable(found), wanted, identities, exact=exact)
     if target is not None and target.arriving and wanted in (None, LATEST):

@@ -9,14 +9,15 @@ from __future__ import annotations
 import struct
 import tempfile
 from bisect import bisect_left, bisect_right
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from etcd_backup.catalog.revisions import read_revisions
+from etcd_backup.catalog.revisions import read_entries, read_revisions
 from etcd_backup.catalog.streams import runs_of
 from etcd_backup.commands.fetch import fetch, local_errors, new_file
-from etcd_backup.errors import DamagedError
+from etcd_backup.errors import DamagedError, InputError
 from etcd_backup.formats.bbolt import TOMBSTONE, read_contents, reading_rows
 from etcd_backup.formats.bbolt_writer import write_snapshot
 from etcd_operator.etcd import pages
@@ -155,11 +156,22 @@ class Fold:
         rows = dict(database.rows(name))
         if name == b"meta" and not self._history:  # etcd finishes the compaction when it starts
             rows[b"scheduledCompactRev"] = _ROW.pack(self._resolved.revision, b"_", 0)
-        for lease in self._leases - {0} if name == b"lease" else ():
-            if lease in self._durations or _LEASE_ID.pack(lease) not in rows:
-                seconds = self._durations.get(lease, UNKNOWN_LEASE)
-                rows[_LEASE_ID.pack(lease)] = Lease(ID=lease, TTL=seconds).SerializeToString()
+        if name == b"lease":
+            new = [each for each in self._leases - {0} if each in self._durations or _LEASE_ID.pack(each) not in rows]
+            durations = self._durations if self._durations.keys() >= set(new) else self._late() | self._durations
+            for lease in new:
+                row = Lease(ID=lease, TTL=durations.get(lease, UNKNOWN_LEASE))
+                rows[_LEASE_ID.pack(lease)] = row.SerializeToString()
         yield from sorted(rows.items())
+
+    def _late(self) -> dict[int, int]:
+        """Return the leases in the segments after the target. Damage there doesn't keep it from being restored."""
+        found: dict[int, int] = {}
+        for segment in reversed(self._resolved.later):
+            with suppress(DamagedError, InputError):
+                entries = read_entries(self._store, [segment], self._identities, after=segment.name.first - 1)
+                found |= {each.ID: each.TTL for each in entries if isinstance(each, Lease)}
+        return found
 
 
 def _value(event: Event) -> bytes:

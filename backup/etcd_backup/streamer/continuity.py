@@ -55,6 +55,12 @@ def next_position(
     return replace(known, timeline=timeline)
 
 
+def require_nearby(last: int, head: int) -> None:
+    """Raise GapError if the stream is too far behind etcd."""
+    if head - last > MOST_BEHIND:
+        raise GapError(f"catching up with more than {MOST_BEHIND} revisions would slow etcd down")
+
+
 def _change(settings: Settings, known: Position, cluster_id: str, head: int) -> str:
     if known.timeline.epoch != settings.epoch:
         return "--epoch has changed"
@@ -65,8 +71,7 @@ def _change(settings: Settings, known: Position, cluster_id: str, head: int) -> 
 
 def _divergence(known: Position, connections: Sequence[Connection], head: int) -> str:
     """Return why etcd doesn't continue the timeline; empty if it does. Raises GapError if that can't be known."""
-    if head - known.last > MOST_BEHIND:
-        raise GapError(f"catching up with more than {MOST_BEHIND} revisions would slow etcd down")
+    require_nearby(known.last, head)
     if known.digest == NO_DIGEST:
         return ""
     found = {digest(known.timeline.salt, events_at(each, known.last, within=_PROOF)) for each in connections}

@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.2, 5.0
 _HEALTHY = 10.0
+_PAIRS, _AFTER_DISAGREEMENT = 3, 300.0
+"""After so many pairs of members have disagreed, it pauses for so many seconds: each attempt costs etcd CPU."""
 
 
 class Follower:
@@ -55,7 +57,7 @@ class Follower:
         """Follow until the streamer stops."""
         pause = _FIRST_PAUSE
         while True:
-            began, is_last = time.monotonic(), self._shared.stop.is_set()
+            began, is_last, disagreements = time.monotonic(), self._shared.stop.is_set(), self._disagreements
             try:
                 self.is_flushed = self._follow()
             except GapError as error:
@@ -69,7 +71,8 @@ class Follower:
             if self.is_flushed or is_last:
                 return
             pause = _FIRST_PAUSE if time.monotonic() - began > _HEALTHY else min(2 * pause, _LONGEST_PAUSE)
-            self._shared.stop.wait(pause)
+            is_hopeless = self._disagreements > disagreements and self._disagreements % _PAIRS == 0
+            self._shared.stop.wait(_AFTER_DISAGREEMENT if is_hopeless else pause)
 
     def finish(self) -> None:
         """Write the last segment, whose name says that no more follow."""

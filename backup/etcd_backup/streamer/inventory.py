@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import hashlib
+import math
 import threading
 import time
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.listing import read_catalog
-from etcd_backup.catalog.streams import bases_of, read_test_result, read_timelines, runs_of, scan_segments
+from etcd_backup.catalog.streams import bases_of, gaps_of, read_test_result, read_timelines, runs_of, scan_segments
+from etcd_backup.errors import BackupError
 from etcd_operator.agent_api.stream import Need, NeedReason
 
 if TYPE_CHECKING:
@@ -24,6 +26,9 @@ if TYPE_CHECKING:
 _RESCAN = 3600.0
 """Seconds after which a timeline is listed again, although its first segment is the same: one may be lost."""
 
+_CHECK_SHARE = 0.005
+"""The share of a CPU for listing the segments since the newest base. With daily backups, that takes seconds."""
+
 
 @dataclass(frozen=True, slots=True)
 class _Scan:
@@ -32,7 +37,10 @@ class _Scan:
 
 
 class Inventory:
-    """`runs` are by timeline. `is_read` is whether `refresh` has succeeded once."""
+    """`runs` are by timeline. `is_read` is whether `refresh` has succeeded once.
+
+    `failing_since` is the monotonic time since which each `refresh` has failed.
+    """
 
     def __init__(self, store: Store, settings: Settings) -> None:
         self.timelines: list[Timeline] = []
@@ -40,6 +48,8 @@ class Inventory:
         self.backups: tuple[Backup, ...] = ()
         self.test: StreamTest | None = None
         self.is_read = False
+        self.failing_since = math.inf
+        self._next_check = 0.0
         self._store, self._settings = store, settings
         self._objects: tuple[StoredObject, ...] | None = None
         self._backups_read = 0.0
@@ -56,6 +66,14 @@ class Inventory:
 
     def refresh(self) -> None:
         """Read what has changed in the store; raises StoreError or DamagedError."""
+        try:
+            self._read()
+        except BackupError:
+            self.failing_since = min(self.failing_since, time.monotonic())
+            raise
+        self.is_read, self.failing_since = True, math.inf
+
+    def _read(self) -> None:
         store, path = self._store, self._settings.path
         if store.list(str(path)).objects != self._objects:
             backups, listing = read_catalog(store, str(path))
@@ -67,11 +85,32 @@ class Inventory:
         for timeline in self.timelines:
             first = next((each.key for each in store.scan(path.key(timeline.id), page=1)), "")
             last = self._scans.get(timeline.id)
-            if last is None or last.first != first or time.monotonic() - last.time > _RESCAN:
+            if (
+                last is None
+                or last.first != first
+                or time.monotonic() - last.time > _RESCAN
+                or self._has_lost(timeline)
+            ):
                 self._scan(timeline.id)
                 self._scans[timeline.id] = _Scan(first, time.monotonic())
         self.test = read_test_result(store, path)
-        self.is_read = True
+
+    def _has_lost(self, timeline: Timeline) -> bool:
+        """Return whether a segment is gone that a restore of the latest write needs."""
+        runs, began = self.runs.get(timeline.id), time.monotonic()
+        if not runs or timeline != self.timelines[-1] or began < self._next_check:
+            return False
+        links = [each.link.revision for each in bases_of(timeline.id, runs[-1], self.backups) if each.link]
+        since, used = max(links, default=runs[-1].last), time.thread_time()
+        found = runs_of(each.name for each in scan_segments(self._store, self._settings.path, timeline.id, since))
+        self._next_check = began + (time.thread_time() - used) / _CHECK_SHARE
+        return not any(each.has(since) and each.has(runs[-1].last) for each in found)
+
+    def last_gap(self, timeline: Timeline) -> dict[str, Any] | None:
+        """Return the last gap of a timeline. Its beginning is one, too, unless another epoch had announced it."""
+        parents = (each for each in self.timelines if each.id == timeline.parent and each.epoch == timeline.epoch)
+        before = [run for each in parents for run in self.runs.get(each.id, [])[-1:]]
+        return next(reversed(gaps_of([*before, *self.runs.get(timeline.id, ())])), None)
 
     def _scan(self, timeline: str) -> None:
         with self._lock:

@@ -7,9 +7,9 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.listing import read_catalog
-from etcd_backup.catalog.streams import gaps_of, newest_segment, read_timelines, windows_of
+from etcd_backup.catalog.streams import newest_segment, read_timelines, windows_of
 from etcd_backup.errors import BackupError, EtcdError, StoreError
-from etcd_backup.formats.segment import SECOND, parse_name, time_text
+from etcd_backup.formats.segment import parse_name, time_text
 from etcd_backup.formats.timeline import TEST_REQUEST
 from etcd_backup.streamer.follower import Follower
 from etcd_backup.streamer.inventory import Inventory
@@ -35,6 +35,10 @@ _POLLS_PER_REFRESH = 12
 _CONNECTING, _RECORDING, _EXITING = 2.0, 11.0, 3.0
 """Seconds after the stop: to reach etcd, to get its last writes, and at the end, for the process to exit."""
 
+_UNREADABLE = 60.0
+"""Seconds for which the store may fail to list the stream, before no window counts as open."""
+
+_FIRST_TAKEOVER_PAUSE, _LONGEST_TAKEOVER_PAUSE = 60.0, 3600.0
 _REFUSED = 60.0
 """Seconds after which refused credentials end the process. Only a new one gets others from its environment."""
 
@@ -52,7 +56,9 @@ class Streamer:
         self._inventory = Inventory(store, settings)
         self._store_errors: dict[str, BackupError] = {}
         self._uploaded_bytes = self._uploaded_segments = 0
-        self._started = time.time_ns()
+        self._started = time.monotonic()
+        self._is_displaced = False
+        self._takeover, self._takeover_pause = 0.0, _FIRST_TAKEOVER_PAUSE
         self._answered = time.monotonic()
         self._ended = False
         self._bug: BaseException | None = None
@@ -91,7 +97,7 @@ class Streamer:
         found = {
             "timeline": "",
             "windows": [],
-            "behindSeconds": _age(self._started),
+            "behindSeconds": round(time.monotonic() - self._started, 3),
             "storeError": _error(next(iter(self._store_errors.values()), None)),
             "etcdError": _error(self._follower.error),
             "spooledBytes": self._spool.size,
@@ -102,31 +108,25 @@ class Streamer:
         return found if timeline is None or not self._inventory.is_read else found | self._about(timeline)
 
     def _about(self, timeline: Timeline) -> dict[str, Any]:
-        inventory, recorder = self._inventory, self._follower.recorder
+        inventory = self._inventory
         runs = inventory.runs.get(timeline.id, [])
         ids = (*(each.id for each in inventory.timelines if each.id != timeline.id), timeline.id)
         windows = [it for each in ids for it in windows_of(each, inventory.runs.get(each, ()), inventory.backups)]
-        protected = runs[-1].protected if runs else 0
-        # The marks of an idle cluster wait for a minute, but the store has all writes.
-        if (
-            runs
-            and recorder
-            and recorder.position.timeline.id == timeline.id
-            and runs[-1].has(recorder.proven.revision)
-        ):
-            protected = max(protected, recorder.proven.time)
-        need = inventory.need(timeline, self._shared.users)
+        protected, behind = self._shared.protection.until(timeline.id, runs[-1] if runs else None)
+        is_newest = not self._is_displaced
+        is_known = is_newest and time.monotonic() - inventory.failing_since < _UNREADABLE
+        need = inventory.need(timeline, self._shared.users) if is_newest else None
         return {
             "timeline": timeline.id,
             "epoch": timeline.epoch,
             "windows": [
-                each.to_json(is_open=each.timeline == timeline.id and [each.run] == runs[-1:])
+                each.to_json(is_open=is_known and each.timeline == timeline.id and [each.run] == runs[-1:])
                 for each in windows[-LONGEST_LIST:]
             ],
-            "lastGap": next(reversed(gaps_of(runs)), None),
+            "lastGap": inventory.last_gap(timeline),
             "protectedTime": time_text(protected) if protected else "",
             "protectedRevision": runs[-1].last if runs else 0,
-            "behindSeconds": _age(protected or self._started),
+            "behindSeconds": round(behind, 3),
             "need": need and {"reason": need.reason, "token": need.token},
             "streamTest": inventory.test and inventory.test.to_json(),
         }
@@ -203,23 +203,31 @@ class Streamer:
             time.sleep(min(self._settings.interval, _LONGEST_POLL))
 
     def _refresh(self) -> None:
-        recorder = self._follower.recorder
         self._inventory.refresh()
-        if recorder is None or self._spool.size:
+        recorder = self._follower.recorder
+        if recorder is None:
             return
         own, timelines = recorder.position.timeline, self._inventory.timelines
-        if all(each.id != own.id for each in timelines):  # the stream was deleted
+        if not self._spool.size and all(each.id != own.id for each in timelines):  # the stream was deleted
             self._store.put(self._settings.path.key(own.file), own.encode())
-        elif timelines[-1].id != own.id and (timelines[-1].number, timelines[-1].epoch) == (own.number, own.epoch):
-            self._continue()  # two streamers have each begun a timeline, and backups are linked to the other one
+        self._is_displaced = any((each.number, each.id) > (own.number, own.id) for each in timelines)
+        if self._is_displaced:
+            self._take_over()
+            raise StoreError(
+                f"another streamer has begun the timeline {timelines[-1].id}, which a restore would follow",
+                "stop it, or give a copy of this cluster another folder in the store",
+            )
+
+    def _take_over(self) -> None:
+        """Continue the newest timeline, or begin a later one. Two different clusters would do that in turns."""
+        if time.monotonic() >= self._takeover:
+            self._continue()
+            self._takeover = time.monotonic() + self._takeover_pause
+            self._takeover_pause = min(2 * self._takeover_pause, _LONGEST_TAKEOVER_PAUSE)
 
     def _read_test_request(self) -> None:
         content = self._store.get(self._settings.path.key(TEST_REQUEST)) or b""
         self._shared.test_key = content[:_LONGEST_TEXT].decode(errors="replace").strip()
-
-
-def _age(since: int) -> float:
-    return round(max(0, time.time_ns() - since) / SECOND, 3)
 
 
 def _error(error: BackupError | None) -> dict[str, str] | None:

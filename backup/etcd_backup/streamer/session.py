@@ -14,7 +14,8 @@ from etcd_backup.codecs import parse_recipients
 from etcd_backup.errors import EtcdError, InputError, LocalError
 from etcd_backup.etcd import watch as calls
 from etcd_backup.etcd.watch import Watch
-from etcd_backup.streamer.continuity import DisagreementError
+from etcd_backup.streamer.continuity import DisagreementError, require_nearby
+from etcd_backup.streamer.protection import Protection
 from etcd_operator.etcd.errors import hex_id
 
 if TYPE_CHECKING:
@@ -48,6 +49,7 @@ class Shared:
     """
 
     users: tuple[str, float] = ("", 0.0)
+    protection: Protection = field(default_factory=Protection)
     test_key: str = ""
     unknown_leases: set[int] = field(default_factory=set)
     reconnect: threading.Event = field(default_factory=threading.Event)
@@ -124,14 +126,16 @@ class Session:
 
     def _mark(self, within: float) -> None:
         """Add a mark, and raise if the watch has failed. One without a quorum stays open, but this read fails."""
-        seen, sent = self._recorder.last, time.time_ns()
+        seen, sent, asked = self._recorder.last, time.time_ns(), time.monotonic()
         if self._failure is None:
             header = calls.head(self._member, within=within)
         if self._failure is not None:  # also after the read, which may have reached a restarted member
             raise self._failure
         if header.revision < seen or hex_id(header.cluster_id) != self._recorder.position.timeline.cluster_id:
             raise EtcdError(f"{self._member.endpoint} has other data than before")
-        self._recorder.mark(Mark(sent, header.revision))
+        require_nearby(self._recorder.last, header.revision)
+        self._recorder.mark(mark := Mark(sent, header.revision))
+        self._shared.protection.add(self._recorder.position.timeline.id, mark, asked)
         if self._recorder.last != self._progress[0] or self._recorder.last >= header.revision:
             self._progress = self._recorder.last, time.monotonic()
         elif time.monotonic() - self._progress[1] > _STALLED:

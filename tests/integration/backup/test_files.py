@@ -35,7 +35,9 @@ def test_compressed_snapshots_and_the_database_of_a_member_are_restored(version,
         fetched = run(location, "fetch", path, file, "--force")
         assert (fetched.exit_code, file.read_bytes() == snapshot) == (6 if content is database else 0, True)
 
-    assert run(location, "fetch", "copies/db", file, "--force", "--skip-hash-check").exit_code == 0
+    for target, exit_code in ((revision + 1, 10), (revision, 0)):
+        options = ("--force", "--skip-hash-check", f"--to-revision={target}")
+        assert run(location, "fetch", "copies/db", file, *options).exit_code == exit_code
     (restored := tmp_path / "restored").mkdir()
     restore = [binaries.ensure("etcdutl", version=version), "snapshot", "restore", file, "--data-dir=m0"]
     subprocess.run(restore, cwd=restored, check=True, capture_output=True)

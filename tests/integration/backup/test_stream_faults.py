@@ -225,7 +225,7 @@ def test_a_rollback_begins_a_timeline(site, store, location, tmp_path, writes):
         assert "stream" not in agent.save()["manifest"]
         streamer = agent.stream()
         report = streamer.until(lambda report: report.need and report.timeline != old.timeline)
-        assert report.need.reason == NeedReason.NEW_TIMELINE
+        assert (report.need.reason, report.last_gap.from_revision) == (NeedReason.NEW_TIMELINE, old.protected_revision)
         assert [each.parent for each in read_timelines(store, STREAM)] == [None, old.timeline]
         assert "has no base backup" in agent.fetch().notes
         agent.save()
@@ -280,6 +280,47 @@ def test_two_streamers_agree_on_a_timeline(site, location, tmp_path):
         one.reach(revision)
         other.reach(revision)
         assert_restores(agent, site, member)
+
+
+def test_it_takes_the_stream_back_from_a_copy_of_the_cluster(site, store, location, tmp_path):
+    (member,) = site.cluster(1)
+    with streamed(location, tmp_path, [member]) as agent:
+        streamer = agent.begin()
+        (own,) = read_timelines(store, STREAM)
+        copy = replace(own, id="f" * 16, number=2, parent=own.id, cluster_id="c0")
+        store.put(STREAM.key(copy.file), copy.encode())
+        report = streamer.until(lambda report: report.need)
+        newest = read_timelines(store, STREAM)[-1]
+        assert (report.timeline, newest.parent, report.need.reason) == (newest.id, copy.id, NeedReason.NEW_TIMELINE)
+        assert "another streamer has begun" in streamer.log
+        again = replace(copy, id="e" * 16, number=4)
+        agent.save()
+        store.put(STREAM.key(again.file), again.encode())
+        report = streamer.until(lambda report: again.id in report.store_error)
+        assert all(each.until_time for each in report.windows)
+
+
+def test_no_window_is_open_while_the_stream_cannot_be_listed(site, store, location, tmp_path, monkeypatch):
+    (member,) = site.cluster(1)
+    with streamed(location, tmp_path, [member]) as agent:
+        agent.begin().stop()
+    access = Access((f"http://127.0.0.1:{member.client_port}",))
+    monkeypatch.setattr(process, "_POLLS_PER_REFRESH", 1)
+    streamer = process.Streamer(store, Settings(STREAM, lambda: access, lambda _: None, 1, 3600), tmp_path)
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(streamer.run)
+        try:
+            assert (
+                "untilTime"
+                not in until(lambda: streamer.report()["uploadedSegments"] and streamer.report()["windows"])[0]
+            )
+            store.put(STREAM.key(f"timelines/{0:016}.json"), b"damaged")
+            until(lambda: streamer.report()["storeError"])
+            monkeypatch.setattr(process, "_UNREADABLE", 0)
+            assert "untilTime" in streamer.report()["windows"][0]
+        finally:
+            streamer.stop()
+        running.result()
 
 
 def test_no_snapshot_comes_of_a_missing_damaged_or_foreign_segment_or_a_wrong_key(site, store, location, tmp_path):

@@ -1,7 +1,5 @@
 """The rows of a folded snapshot. tests/integration/backup/test_stream_exactness.py lets etcd read them."""
 
-from dataclasses import replace
-
 import pytest
 
 from etcd_backup.catalog.targets import Resolved
@@ -22,16 +20,18 @@ def delete(revision, key):
     return Event(type=Event.DELETE, kv=KeyValue(key=key, mod_revision=revision))
 
 
-def fold(folder, events, *more, base=BASE):
+def fold(folder, events, *more, later=()):
     """Return the revision and key of each row, and the leases."""
     stream, last = Stream(), events[-1].kv.mod_revision
     for event in events:
         stream.add(event.kv.mod_revision, event.kv.mod_revision, [frame(LIVE, 1, response(event)), *more])
-    rows = [(each.kv.mod_revision.to_bytes(8) + b"_" + bytes(8), each.kv.SerializeToString()) for each in base]
+    rows = [(each.kv.mod_revision.to_bytes(8) + b"_" + bytes(8), each.kv.SerializeToString()) for each in BASE]
     leases = [((1).to_bytes(8), Lease(ID=1, TTL=100).SerializeToString())]
     with (folder / "base").open("w+b") as file:
         write_snapshot(file, {b"key": rows, b"meta": [], b"lease": leases})
-    resolved = replace(Resolved(manifest(revision=4), last, 0), segments=tuple(stream.segments))
+    segments = tuple(stream.segments)
+    stream.add(last + 1, last, later)
+    resolved = Resolved(manifest(revision=4), last, 0, segments=segments, later=tuple(stream.segments[-1:]))
     assert Fold(stream.store, resolved, ()).write(folder / "base", folder / "result").revision == last
     with (folder / "result").open("rb") as file:
         database = Database(file)
@@ -54,6 +54,7 @@ def test_each_key_with_a_lease_will_expire(tmp_path):
     events = [put(4 + lease, b"key%d" % lease, version=1, lease=lease) for lease in (1, 2, 3)]
     known = frame(LEASE, 1, Lease(ID=2, TTL=500).SerializeToString())
     assert fold(tmp_path, events, known)[1] == {1: 100, 2: 500, 3: UNKNOWN_LEASE}
+    assert fold(tmp_path, events, later=[known])[1] == {1: 100, 2: 500, 3: UNKNOWN_LEASE}
 
 
 def test_a_base_of_another_history_is_refused(tmp_path):

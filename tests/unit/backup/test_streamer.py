@@ -6,13 +6,17 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_backup.catalog.revisions import Mark
+from etcd_backup.catalog.streams import Run
 from etcd_backup.errors import LocalError
 from etcd_backup.etcd.watch import MOST_BEHIND, GapError, Response
 from etcd_backup.formats.segment import by_revision, digest, parse_name
 from etcd_backup.streamer import continuity
 from etcd_backup.streamer.continuity import DisagreementError, next_position
+from etcd_backup.streamer.follower import Follower
 from etcd_backup.streamer.inventory import Inventory
+from etcd_backup.streamer.protection import Protection
 from etcd_backup.streamer.recorder import Position, Recorder
+from etcd_backup.streamer.session import Session, Shared
 from etcd_backup.streamer.settings import Settings
 from etcd_backup.streamer.spool import Spool
 from etcd_operator.agent_api import reports
@@ -140,6 +144,60 @@ def test_each_need_has_its_own_stable_token():
     stream.begin()
     assert need() == NeedReason.NEW_TIMELINE
     assert len(set(tokens)) == len(tokens)
+
+
+def test_a_lost_segment_is_noticed_at_the_next_refresh():
+    stream = Stream()
+    stream.save("base")
+    _, middle, _ = (stream.write(2) for _ in range(3))
+    inventory = Inventory(stream.store, SETTINGS)
+    inventory.refresh()
+    stream.store.delete(middle)
+    inventory.refresh()
+    assert inventory.need(stream.timeline, USERS).reason == NeedReason.GAP
+
+
+@pytest.mark.parametrize(("epoch", "is_gap"), [("", True), ("restored", False)])
+def test_a_new_timeline_is_a_gap_unless_the_epoch_has_changed(epoch, is_gap):
+    stream = Stream()
+    stream.write(5)
+    stream.begin(last=3)
+    inventory = Inventory(stream.store, SETTINGS)
+    inventory.refresh()
+    assert bool(inventory.last_gap(replace(stream.timeline, epoch=epoch))) == is_gap
+
+
+def test_a_clock_that_was_ahead_protects_nothing(monkeypatch):
+    clock = SimpleNamespace(monotonic=lambda: 100.0, time_ns=lambda: at(0))
+    monkeypatch.setattr("etcd_backup.streamer.protection.time", clock)
+    protection, run = Protection(), Run(1, 10, at(0), at(3600))
+    clock.monotonic = lambda: 400.0
+    assert protection.until("own", run) == (at(3600), 300)
+    protection.add("own", Mark(at(3700), 10), 200.0)
+    protection.add("own", Mark(at(1), 11), 390.0)
+    assert protection.until("own", run) == (at(3700), 200)
+    assert protection.until("own", replace(run, last=11)) == (at(1), 10)
+
+
+def test_a_running_watch_that_falls_far_behind_ends_with_a_gap(tmp_path, monkeypatch):
+    spool, header = Spool(tmp_path, "stream"), SimpleNamespace(revision=11 + MOST_BEHIND, cluster_id=0xC1)
+    monkeypatch.setattr("etcd_backup.etcd.watch.head", lambda *_, **__: header)
+    monkeypatch.setattr("etcd_backup.streamer.session.Watch", lambda *_: (each for each in ()))
+    with pytest.raises(GapError):
+        Session(SETTINGS, Shared(), spool, Recorder(spool, KNOWN), [None], 10).run(leave_leader=False)
+
+
+def test_after_three_disagreements_it_pauses_for_minutes(tmp_path):
+    def disagree():
+        raise DisagreementError([], 1)
+
+    def wait(seconds):
+        pauses.append(seconds)
+
+    pauses = []
+    shared = Shared(stop=SimpleNamespace(wait=wait, is_set=lambda: len(pauses) == 4))
+    Follower(replace(SETTINGS, access=disagree), shared, Spool(tmp_path, "stream")).run()
+    assert [each > 60 for each in pauses] == [False, False, True, False]
 
 
 @pytest.mark.parametrize(

@@ -142,6 +142,44 @@ def test_a_time_whose_segment_is_still_to_arrive_is_awaited(stream, monkeypatch)
     assert target(stream.store, Wanted(time=at(17))) == ("second", 18)
 
 
+def stop_without_etcd(stream, last_mark):
+    """Add the last segment of a streamer that has had no answer since `last_mark`."""
+    key = stream.add(17, 16, [], opened=at(stream.seconds))
+    stale = key.replace(f"-{at(stream.seconds) // 10**6}-0-", f"-{at(last_mark) // 10**6}-0-")
+    stream.store.objects[stale] = stream.store.objects.pop(key)
+
+
+def test_a_late_last_segment_does_not_hide_a_newer_backup(stream):
+    stream.wait(3600)
+    stream.save("later", linked=False, ahead=60_000)
+    stream.wait(60)
+    stop_without_etcd(stream, 15)
+    assert target(stream.store, LATEST) == ("later", 60_016)
+
+
+@pytest.mark.parametrize(("ahead", "last_mark"), [(-2, 15), (5, 3660)], ids=["rolled back", "discarded"])
+def test_a_backup_that_may_be_later_than_the_stream_blocks_the_latest_write(stream, ahead, last_mark):
+    stream.wait(3600)
+    stream.save("other", linked=False, ahead=ahead)
+    stream.wait(60)
+    stop_without_etcd(stream, last_mark)
+    assert refusal(stream.store)[1] == [16, 16 + ahead]
+
+
+@pytest.mark.parametrize("start", [12, 15])
+def test_a_revision_that_a_rollback_has_discarded_needs_its_base(stream, start):
+    stream.begin(last=start)
+    stream.write(3)
+    stream.save("new")
+    assert "several timelines" in refusal(stream.store, Wanted(revision=14))[0]
+    assert target(stream.store, Wanted(revision=14), path="shop/orders/a1/second") == ("second", 14)
+
+
+def test_a_backups_own_revision_needs_no_stream():
+    store = MemoryStore()
+    assert target(store, Wanted(revision=42), path=store.add(1))[1] == 42
+
+
 def test_without_a_stream_only_a_target_is_refused():
     store = MemoryStore()
     store.add(1)
