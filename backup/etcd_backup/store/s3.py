@@ -162,12 +162,13 @@ class Store:
             if not all(item.get("Key", "").startswith(prefix) and "Key" in item for item in contents):
                 raise self._malformed("a listing has keys outside of its prefix")
             found = [self._object(item["Key"][skip:], item.get("Size"), item.get("LastModified")) for item in contents]
-            yield _Page(found, page["ResponseMetadata"]["HTTPHeaders"].get("date"), not page.get("IsTruncated"))
             if not page.get("IsTruncated"):
+                yield _Page(found, page["ResponseMetadata"]["HTTPHeaders"].get("date"), is_last=True)
                 return
             following = {"ContinuationToken": page.get("NextContinuationToken", "")}
             if following in ({"ContinuationToken": ""}, token):
                 raise StoreError(f"{self.location} gave an incomplete listing: its next page can't be asked for")
+            yield _Page(found, None, is_last=False)
             token = following
         raise self._too_many()
 
