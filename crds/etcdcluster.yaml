@@ -1055,8 +1055,8 @@ spec:
                   properties:
                     window:
                       description: |-
-                        When routine defragmentation and the daily hash comparison may start. By default, they may start
-                        at any time.
+                        When routine defragmentation, rebalancing and the daily hash comparison may start. By default,
+                        they may start at any time.
                       type: object
                       required: [schedule, duration]
                       properties:
@@ -1100,6 +1100,12 @@ spec:
                       description: Whether the operator replaces a member whose data differs from the majority's data.
                       type: boolean
                       default: true
+                    rebalance:
+                      description: |-
+                        Whether the operator replaces members, in the window and one at a time, while the loss of one
+                        node or zone would cost the quorum and other nodes are free. Each move copies the database.
+                      type: boolean
+                      default: false
                 backup:
                   description: |-
                     Where and when the cluster is backed up. If this field is unset, no backups are taken, and the
@@ -1695,6 +1701,17 @@ spec:
                             started: {type: boolean}
                     lastRequest: {type: string, description: The last annotation value that triggered a defragmentation.}
                     noSpaceRepairs: {type: array, items: {type: string, format: date-time}}
+                    rebalance:
+                      description: The current or most recent attempt to move a member to a better node.
+                      type: object
+                      required: [member, replacement, startedAt]
+                      properties:
+                        member: {type: string}
+                        replacement: {type: string}
+                        startedAt: {type: string, format: date-time}
+                        finishedAt: {type: string, format: date-time}
+                        failure: {type: string, description: Why the member was not moved.}
+                        layout: {type: string, description: A digest of the nodes. The operator makes no second attempt with the same nodes.}
                     hashCheck:
                       description: The results of comparing the members' data hashes.
                       type: object
@@ -1887,6 +1904,7 @@ spec:
                       phase: {type: string}
                       version: {type: string}
                       node: {type: string}
+                      zone: {type: string}
                       leader: {type: boolean}
                       message: {type: string, description: Why the member isn't healthy.}
                       lastKnownRevision:

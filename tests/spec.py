@@ -53,4 +53,4 @@ def restore_settings(**changes: Any) -> dict[str, Any]:
 
 def maintenance_settings(**changes):
     """Return `spec.maintenance` with the CRD's defaults."""
-    return {"defragAbovePercent": 50, "compactOnNoSpace": True, "replaceCorrupt": True, **changes}
+    return {"defragAbovePercent": 50, "compactOnNoSpace": True, "replaceCorrupt": True, "rebalance": False} | changes

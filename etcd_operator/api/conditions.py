@@ -107,6 +107,7 @@ class Action(Word):
     REMOVE_LEARNER = "RemoveLearner", "It removes a learner that is no longer needed."
     REPLACE_MEMBER = "ReplaceMember", "It replaces a member that is lost."
     SCALE_DOWN = "ScaleDown", "It removes a member, because there are more than `spec.replicas`."
+    REBALANCE = "Rebalance", "It starts or ends the move of a member away from a crowded node or zone."
     MOVE_LEADER = "MoveLeader", "It moves leadership away from a cordoned node."
     ROLLING_RESTART = "RollingRestart", "It restarts members with changed settings, one at a time."
     DEFRAGMENT = "Defragment", "It restarts one member at a time, and etcd defragments before it serves."

@@ -31,6 +31,7 @@ class MaintenanceSettings:
     defrag_above_percent: int
     compact_on_no_space: bool
     replace_corrupt: bool
+    rebalance: bool = False
 
     @classmethod
     def parse(cls, spec: dict[str, Any]) -> Self:
@@ -41,4 +42,5 @@ class MaintenanceSettings:
             defrag_above_percent=spec["defragAbovePercent"],
             compact_on_no_space=spec["compactOnNoSpace"],
             replace_corrupt=spec["replaceCorrupt"],
+            rebalance=spec.get("rebalance", False),
         )

@@ -38,6 +38,7 @@ class Operation(Enum):
 
     RESTART = "Stop a healthy member"
     CHANGE_MEMBERS = "Add or promote a member, or remove one whose data may be good"
+    REBALANCE = "Move a member to spread the members better"
     REMOVE_FAILED = "Remove a learner, or a lost or damaged member"
     CONVERT_DATA = "Compact, or convert the data for a downgrade"
     ADMINISTER = "Move leadership, compare hashes, clear alarms, change users"
@@ -55,6 +56,7 @@ _SPREADS_DAMAGE = frozenset(
     {
         Operation.RESTART,
         Operation.CHANGE_MEMBERS,
+        Operation.REBALANCE,
         Operation.CONVERT_DATA,
         Operation.DELETE_CLAIM,
         Operation.ADMIT_SUSPECT,
@@ -72,10 +74,10 @@ FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
     # A backup compares its source with another member, and one member may stay in doubt for days.
     Emergency.DATA_IN_DOUBT: _SPREADS_DAMAGE,
     # The restore would drop what a revert writes.
-    Emergency.RESTORE_PREPARING: frozenset({Operation.ROTATE, Operation.REVERT}),
+    Emergency.RESTORE_PREPARING: frozenset({Operation.ROTATE, Operation.REVERT, Operation.REBALANCE}),
     Emergency.RESTORE_STOPPED: frozenset(Operation),
-    Emergency.RESTORE_STARTING: _NEEDS_A_CLUSTER | {Operation.DELETE_CLAIM},
-    Emergency.FIRST_RESTORE: _NEEDS_A_CLUSTER,
+    Emergency.RESTORE_STARTING: _NEEDS_A_CLUSTER | {Operation.REBALANCE, Operation.DELETE_CLAIM},
+    Emergency.FIRST_RESTORE: _NEEDS_A_CLUSTER | {Operation.REBALANCE},
     # A rotation may wait months for its confirmation, so repairs and backups go on.
     Emergency.ROTATION: frozenset({Operation.ROTATE_AGAIN}),
 }

@@ -19,30 +19,31 @@ next reconcile can act on it.
 | 10 | request_volume_check | a volume is checked before its member counts as lost |
 | 11 | sync_membership | the record must match etcd's member list before anything is decided from it |
 | 12 | complete_restore | clients can connect before other members join |
-| 13 | select_members | who joins and who is removed is saved before the first step for it |
-| 14 | set_version | the version of new Pods is saved before one is created |
-| 15 | forget_abandoned | it only ends a warning |
-| 16 | record_hashes | a damaged member is named before it is removed |
-| 17 | advance_round | the next member to defragment is saved before its Pod is deleted |
+| 13 | rebalance | a new member that has found no better place is given up before it joins |
+| 14 | select_members | who joins and who is removed is saved before the first step for it |
+| 15 | set_version | the version of new Pods is saved before one is created |
+| 16 | forget_abandoned | it only ends a warning |
+| 17 | record_hashes | a damaged member is named before it is removed |
+| 18 | advance_round | the next member to defragment is saved before its Pod is deleted |
 
 Otherwise these rules act together. A step that Kubernetes rejects for one of them doesn't stop the others. Each looks
 only at what was observed, and none relies on another one's step in the same plan.
 
 | priority | rule | what it waits for |
 | --- | --- | --- |
-| 18 | clean_up | etcd no longer lists the member |
-| 19 | apply_objects | nothing |
-| 20 | write_secrets | the CA of each certificate |
-| 21 | set_claim_owner | nothing |
-| 22 | expand_volumes | the previous volume |
-| 23 | restore_first_member | the claim of the member |
-| 24 | disarm_alarms | a leader |
-| 25 | sync_users | the Secret of each user |
-| 26 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
-| 27 | ensure_pods | the Service, Secret and claim of the member |
-| 28 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
-| 29 | back_up | nothing: Jobs take the backups |
-| 30 | retire_volumes | a claim of the restored cluster is labelled with its ID |
+| 19 | clean_up | etcd no longer lists the member |
+| 20 | apply_objects | nothing |
+| 21 | write_secrets | the CA of each certificate |
+| 22 | set_claim_owner | nothing |
+| 23 | expand_volumes | the previous volume |
+| 24 | restore_first_member | the claim of the member |
+| 25 | disarm_alarms | a leader |
+| 26 | sync_users | the Secret of each user |
+| 27 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
+| 28 | ensure_pods | the Service, Secret and claim of the member |
+| 29 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
+| 30 | back_up | nothing: Jobs take the backups |
+| 31 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
 Beside them, CAs are renewed. update_cas rotates them only if no step affects a Secret or a member.
 
@@ -85,6 +86,7 @@ from etcd_operator.plan.rules.network import with_policies
 from etcd_operator.plan.rules.objects import add_to_service, apply_objects, expand_volumes, set_claim_owner
 from etcd_operator.plan.rules.pods import ensure_pods, request_volume_check, wait_for_members
 from etcd_operator.plan.rules.preconditions import check_preconditions
+from etcd_operator.plan.rules.rebalance import rebalance
 from etcd_operator.plan.rules.restore import (
     complete_restore,
     disarm_alarms,
@@ -159,6 +161,7 @@ ALONE: tuple[Callable[[ClusterState], Plan | None], ...] = (
     request_volume_check,
     sync_membership,
     complete_restore,
+    rebalance,
     select_members,
     set_version,
     forget_abandoned,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.plan.facts import defragmentation
+from etcd_operator.plan.facts.replacement import requested_member
 from etcd_operator.plan.facts.volumes import volume_replacement_reason
 from etcd_operator.plan.holds import Operation, emergencies, hold
 from etcd_operator.plan.model import Blocker, Plan
@@ -52,6 +53,8 @@ def _of_members(state: ClusterState) -> Iterator[tuple[str, tuple[Operation, ...
         yield f"change from {len(record.voters)} to {spec.replicas} members", (Operation.CHANGE_MEMBERS,)
     if any(volume_replacement_reason(state, name) for name in record.voters):
         yield "replace the volumes", (Operation.CHANGE_MEMBERS,)
+    if member := requested_member(state):
+        yield f"replace {member}", (Operation.CHANGE_MEMBERS,)
     if record.target_version != spec.version or any(
         state.changed_settings(pods[name]) for name in record.voters if name in pods
     ):

@@ -71,13 +71,35 @@ class HashCheck:
 
 
 @dataclass(frozen=True, slots=True)
+class Move:
+    """An attempt to spread the voters better, in which `replacement` takes the place of `member`.
+
+    `layout` is a digest of the nodes at its start, with which no second attempt is made. It is empty if the move was
+    interrupted. `failure` is why it ended early.
+    """
+
+    member: str
+    replacement: str
+    started_at: datetime
+    layout: str
+    finished_at: datetime | None = None
+    failure: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class Maintenance:
-    """The last defragmentation, the last `request` for one, when NOSPACE was repaired, and the comparison of hashes."""
+    """The last defragmentation and `request` for one, the repairs of NOSPACE, the hashes, and the last `move`."""
 
     round: Round | None = None
     request: str = ""
     repairs: tuple[datetime, ...] = ()
     hashes: HashCheck = HashCheck()
+    move: Move | None = None
+
+    @property
+    def moving(self) -> Move | None:
+        """The move that hasn't finished; None if there is none."""
+        return self.move if self.move is not None and self.move.finished_at is None else None
 
     @property
     def running(self) -> Round | None:
@@ -109,6 +131,18 @@ def read_maintenance(saved: Json) -> Maintenance:
             repaired_at=_time(hashes, "repairedAt"),
             unchecked=tuple(hashes.get("unchecked", ())),
         ),
+        move=_move(saved["rebalance"]) if "rebalance" in saved else None,
+    )
+
+
+def _move(saved: Json) -> Move:
+    return Move(
+        member=saved["member"],
+        replacement=saved["replacement"],
+        started_at=datetime.fromisoformat(saved["startedAt"]),
+        layout=saved.get("layout", ""),
+        finished_at=_time(saved, "finishedAt"),
+        failure=saved.get("failure", ""),
     )
 
 
@@ -152,6 +186,18 @@ def maintenance_status(maintenance: Maintenance) -> Json:
         lastRequest=maintenance.request,
         noSpaceRepairs=list(map(timestamp, maintenance.repairs)),
         hashCheck=of_hashes,
+        rebalance=maintenance.move and _move_status(maintenance.move),
+    )
+
+
+def _move_status(move: Move) -> Json:
+    return _present(
+        member=move.member,
+        replacement=move.replacement,
+        startedAt=timestamp(move.started_at),
+        layout=move.layout,
+        finishedAt=move.finished_at and timestamp(move.finished_at),
+        failure=move.failure,
     )
 
 

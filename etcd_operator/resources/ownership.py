@@ -54,6 +54,9 @@ MARKED = f"{GROUP}/marked"
 DEFRAGMENT = f"{GROUP}/defragment"
 """The annotation with which a user asks for a defragmentation. Each new value starts one."""
 
+REPLACE = f"{GROUP}/replace"
+"""The annotation with which a user names a member to replace."""
+
 ACCEPT_ROLLBACK = f"{GROUP}/accept-rollback"
 """The annotation with which a user accepts a rollback. Its value is when that was detected, so it accepts no other."""
 

@@ -15,6 +15,7 @@ from etcd_operator.api.conditions import Phase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Cluster, Unknown
+from etcd_operator.plan.facts.spread import zone_of
 from etcd_operator.record import record_status
 from etcd_operator.record.choices import choices_status
 from etcd_operator.resources.names import Identity, cluster_endpoint
@@ -115,6 +116,8 @@ def _member(observed: Observation, name: str, entry: Member | None) -> Json:
         member |= {"version": status.version, "leader": observed.etcd.leads(name)}
     if node := _node_of(observed, name):
         member["node"] = node
+        if zone := zone_of(observed, node):
+            member["zone"] = zone
     if message:
         member["message"] = message
     return member

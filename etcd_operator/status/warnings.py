@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from math import ceil
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.cluster import IfMissing, WhenScaled
 from etcd_operator.api.conditions import WarningReason
 from etcd_operator.etcd.errors import hex_id
-from etcd_operator.etcd.quorum import single_point_of_failure, survives_loss
-from etcd_operator.observation import Unknown, places_of
+from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.spread import crowding
 from etcd_operator.plan.holds import Operation, forbidding, recorded_emergencies
 from etcd_operator.resources.data_state import DataState, state_in
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_FOR, is_replaced
@@ -24,10 +23,9 @@ from etcd_operator.status.users import auth_warnings
 from etcd_operator.status.versions import known_defect
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator, Mapping
+    from collections.abc import Container, Iterator
 
-    from etcd_operator.api.cluster import Json, PodSettings
-    from etcd_operator.observation import Node, Observation
+    from etcd_operator.observation import Observation
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,35 +150,18 @@ def _of_removed_members(observed: Observation, used: Container[str]) -> Iterator
 
 def _spread_warning(observed: Observation) -> str | None:
     """Return which node or zone would cost the quorum if members could be spread better; None if none would."""
-    pod, voters = observed.cluster.spec.pod, observed.cluster.record.voters
-    if isinstance(observed.nodes, Unknown) or not pod.is_spread_by_operator:
+    cluster, found = observed.cluster, crowding(observed)
+    if found is None:
         return None
-    usable = [node for node in (*observed.nodes.values(), *observed.other_nodes) if _can_run_members(node, pod)]
-    nodes, zones = places_of(voters, observed.pods, observed.nodes)
-    for kind, places, free in (
-        ("on node", nodes, {node.name for node in usable}),
-        ("in zone", zones, {node.zone for node in usable} - {""}),
-    ):
-        place = single_point_of_failure(places)
-        if place is not None and free and survives_loss(len(places), ceil(len(places) / len(free))):
-            return (
-                f"{places.count(place)} of {len(places)} voters run {kind} {place}. If it fails, the cluster loses "
-                f"quorum. Members can be spread over {len(free)} {kind.split()[1]}s. To move a member, wait until all "
-                "members are healthy, then delete that member's PersistentVolumeClaim and then its Pod"
-            )
-    return None
-
-
-def _can_run_members(node: Node, pod: PodSettings) -> bool:
-    """Return whether new members may be scheduled to the node, as far as the node and the spec say."""
-    selected = pod.node_selector.items() <= dict(node.labels).items()
-    repelling = [taint for taint in node.taints if taint["effect"] != "PreferNoSchedule"]
-    repelled = any(not any(_tolerates(toleration, taint) for toleration in pod.tolerations) for taint in repelling)
-    return node.ready and not node.cordoned and selected and not repelled
-
-
-def _tolerates(toleration: Mapping[str, str], taint: Json) -> bool:
-    """Return whether the toleration covers the taint, as the scheduler would decide."""
-    same_key = not toleration.get("key") or toleration["key"] == taint["key"]
-    same_value = toleration.get("operator") == "Exists" or toleration.get("value", "") == taint.get("value", "")
-    return bool(same_key and same_value and toleration.get("effect", taint["effect"]) == taint["effect"])
+    settings, last = cluster.spec.maintenance, cluster.record.maintenance.move
+    command = f"kubectl etcd replace {cluster.meta.name} {found.members[-1]} -n {cluster.namespace}"
+    if settings is None or not settings.rebalance:
+        way = f"Set maintenance.rebalance to true, or move a member with {command}"
+    elif last is not None and last.failure:
+        way = f"The last attempt to rebalance failed: {last.failure}. After you have fixed that, run {command}"
+    else:
+        way = "The operator moves members in the maintenance window, while all of them are healthy"
+    return (
+        f"{len(found.members)} of {len(cluster.record.voters)} voters run {found.where}. If it fails, the cluster "
+        f"loses quorum. Members can be spread over {found.usable} {found.kind}s. {way}"
+    )

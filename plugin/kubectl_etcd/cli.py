@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from kubectl_etcd import adopt_cli, change_cli, read_cli, revert_cli
+from kubectl_etcd import adopt_cli, change_cli, read_cli, replace_cli, revert_cli
 from kubectl_etcd.errors import nearest
 from kubectl_etcd.options import kubectl_options
 from kubectl_etcd.terminal import clean, say
@@ -61,5 +61,13 @@ def complete(words: tuple[str, ...]) -> None:
     say(":0" if before[-1:] in (["-f"], ["--filename"], ["--file"], ["--kubeconfig"]) else ":4")  # 4: no file names
 
 
-for _each in (*read_cli.COMMANDS, *revert_cli.COMMANDS, *change_cli.COMMANDS, adopt_cli.adopt, completion, complete):
+for _each in (
+    *read_cli.COMMANDS,
+    *revert_cli.COMMANDS,
+    *change_cli.COMMANDS,
+    replace_cli.replace,
+    adopt_cli.adopt,
+    completion,
+    complete,
+):
     app.add_command(_each)

@@ -10,7 +10,7 @@ from etcd_operator.etcd.quorum import quorum
 from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, defects_of, running_version
 from etcd_operator.resources.ownership import CLUSTER_UID
 from etcd_operator.resources.quantity import rounded
-from kubectl_etcd import clusters, streams
+from kubectl_etcd import clusters, placement, streams
 from kubectl_etcd import health as healths
 from kubectl_etcd.adopt import progress as adoption
 from kubectl_etcd.errors import ApiError
@@ -38,6 +38,7 @@ def show_one(kube: Kube, health: Health, output: str | None) -> None:
     wanted = health.cluster["spec"]["version"]
     rows: list[tuple[Part, Part]] = [
         ("Quorum", _quorum(health)),
+        *placement.rows(health),
         ("Leader", f"{health.leader}{'' if health.answers else ' (last reported)'}" if health.leader else "none known"),
         ("Version", (", ".join(versions) or "unknown") + ("" if versions == [wanted] else f" (spec: {wanted})")),
         ("Database", _database(health)),
@@ -116,6 +117,7 @@ def summary(health: Health) -> Json:
         "voters": len(health.voters),
         "healthy": health.healthy,
         "mayFail": health.may_fail,
+        **{f"{kind}Loss": loss and loss.document() for kind, loss in placement.losses(health).items()},
         "leader": health.leader,
         "alarms": health.alarms,
         "knownDefects": known_defects(health),
@@ -237,7 +239,7 @@ def _cluster_row(health: Health, now: datetime) -> tuple[Part, ...]:
         health.name,
         _phase(health),
         f"{'?' if health.phase == 'Unknown' else health.healthy}/{len(health.voters)}",
-        "-" if health.may_fail is None else str(health.may_fail),
+        placement.may_fail(health),
         Styled(f"{version} (known defect)", WARN) if known_defects(health) else version,
         f"{age(tested['time'], now)} ago" if tested else "-",
         Styled(reasons, BAD if any(each.urgent for each in found) else WARN) if found else nothing,

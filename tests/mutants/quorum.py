@@ -4,6 +4,19 @@ from tests.mutants.mutation import mutations
 
 ALL = (
     *mutations(
+        "plan/rules/rebalance.py",
+        ("rebalancing starts only while all voters are healthy", "return all_healthy and not", "return not"),
+        ("rebalancing doesn't start in an emergency", " or hold(state, Operation.REBALANCE) or ", " or "),
+    ),
+    *mutations(
+        "plan/rules/desired_members.py",
+        (
+            "rebalancing removes no member before the new one votes",
+            "return required_replacement_reason(state, member)",
+            "return replacement_reason(state, member)",
+        ),
+    ),
+    *mutations(
         "act/membership.py",
         ("the member list is read again just before a change", "        await self._unchanged(at, leads=leads)\n", ""),
         ("a new member is added as a learner", "step.peer_url, learner=True,", "step.peer_url, learner=False,"),

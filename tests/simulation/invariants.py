@@ -48,7 +48,7 @@ from etcd_operator.observe import parse
 from etcd_operator.record import RemovalCause
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, KEPT_CA, SERVING, TRUE
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, KEPT_CA, REPLACE, SERVING, TRUE
 from etcd_operator.resources.pod import START_CHECK_CONTAINER
 from etcd_operator.resources.quantity import whole_number
 from etcd_operator.resources.secret import INITIAL_CLUSTER
@@ -228,7 +228,7 @@ def _removes_safely(world: World, known: ActualState, change: Change, member_id:
         require(world, silent, f"I3: removes a healthy member that is wanted: {change}")
         volume = record.removing is not None and record.removing.cause is RemovalCause.VOLUME_CHANGE
         unsure = bool(world.stale_kinds) or name not in _bound(world)
-        allowed = not volume or unsure or _needs_another_volume(world, name)
+        allowed = not volume or unsure or _needs_another_volume(world, name) or is_requested(world, name)
         require(world, allowed, f"I1: replaces a member for its volume: {change}")
         ready = any(_is_ready_to_join(world, one) or _finds_no_place(world, one) for one in record.joining)
         sure = ready or name in world.history.made_room or not record.joining or world.stale_kinds
@@ -236,8 +236,14 @@ def _removes_safely(world: World, known: ActualState, change: Change, member_id:
 
 
 def _surge(world: World) -> int:
-    """Return how many members there may be beyond the requested ones: one while a member needs another volume."""
-    return 1 if any(_needs_another_volume(world, member) for member in world.members) else 0
+    """Return how many members there may be beyond the requested ones: one while a member is being replaced."""
+    is_wanted = any(_needs_another_volume(world, member) or is_requested(world, member) for member in world.members)
+    return 1 if is_wanted or world.record.maintenance.moving else 0
+
+
+def is_requested(world: World, member: str) -> bool:
+    """Return whether a user asks for the replacement of this member."""
+    return world.cluster is not None and world.cluster["metadata"].get("annotations", {}).get(REPLACE) == member
 
 
 def _needs_another_volume(world: World, member: str) -> bool:

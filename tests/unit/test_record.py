@@ -28,7 +28,7 @@ from etcd_operator.record import (
     record_status,
 )
 from etcd_operator.record.choices import choices_status, with_saved_choices
-from etcd_operator.record.maintenance import HashCheck, Maintenance, Round, RoundCause, Turn
+from etcd_operator.record.maintenance import HashCheck, Maintenance, Move, Round, RoundCause, Turn
 from etcd_operator.record.users import AuthRecord, auth_fields, read_auth
 from tests.builders import NOW, a_spec
 
@@ -55,6 +55,7 @@ MAINTENANCE = Maintenance(
     request="1",
     repairs=(NOW,),
     hashes=HashCheck(NOW, True, "failed", ("a",), (("a",), ("b",)), LATER, ("b",), ("c",), NOW, ("d",)),  # noqa: FBT003
+    move=Move("a", "c", NOW, "layout", LATER, "failed"),
 )
 ONE_CLUSTER = MembershipRecord(
     voters=("a", "b"),

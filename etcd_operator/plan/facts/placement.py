@@ -9,7 +9,7 @@ from etcd_operator.etcd.quorum import may_remove_dead, may_remove_healthy
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.corruption import outvoted
 from etcd_operator.plan.facts.loss import claim_terminating, loss
-from etcd_operator.plan.facts.volumes import volume_replacement_reason
+from etcd_operator.plan.facts.replacement import replacement_reason
 from etcd_operator.resources.pod import image
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 def removal_candidate(state: ClusterState, membership: Membership) -> str | None:
     """Return the member to remove when there are too many; None if no recorded member votes.
 
-    The order is: a lost one, one whose claim is being deleted, an unhealthy one, one with an outdated volume (the
+    The order is: a lost one, one whose claim is being deleted, an unhealthy one, one that is being replaced (the
     leader last), one that shares its zone, one that shares its node, a follower, and then by name, so that the result
     is stable.
     """
@@ -30,7 +30,7 @@ def removal_candidate(state: ClusterState, membership: Membership) -> str | None
 
     def cost(name: str) -> tuple[bool, bool, bool, bool, bool, int, int, bool, str]:
         place, leads = places[name], name == membership.leader
-        lost, fit = loss(state, name) is not None, volume_replacement_reason(state, name) is None
+        lost, fit = loss(state, name) is not None, replacement_reason(state, name) is None
         lasts, last = not claim_terminating(state, name), leads and not fit
         return not lost, lasts, name in membership.in_quorum, fit, last, -zones[place[0]], -nodes[place], leads, name
 
@@ -50,7 +50,7 @@ def leaving_members(state: ClusterState) -> tuple[str, ...]:
     return tuple(
         name
         for name in state.record.voters
-        if (removing is not None and removing.member == name) or volume_replacement_reason(state, name) is not None
+        if (removing is not None and removing.member == name) or replacement_reason(state, name) is not None
     )
 
 
@@ -59,7 +59,7 @@ def leadership_target(state: ClusterState, membership: Membership) -> str | None
 
     It must be healthy, caught up and not leaving. It must also know that it is a voter: otherwise it ignores the
     transfer, and the leader blocks writes until the transfer times out. To avoid a second transfer, a voter on a
-    cordoned node or with an outdated volume comes last.
+    cordoned node or one that is being replaced comes last.
     """
     leaving = state.record.removing
     able = [
@@ -76,7 +76,7 @@ def leadership_target(state: ClusterState, membership: Membership) -> str | None
     def preference(name: str) -> tuple[bool, bool, int]:
         return (
             not on_cordoned_node(state, name),
-            volume_replacement_reason(state, name) is None,
+            replacement_reason(state, name) is None,
             membership.applied(name),
         )
 

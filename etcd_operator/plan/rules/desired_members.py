@@ -21,7 +21,8 @@ from etcd_operator.plan.facts.hashes import is_proven_redundant
 from etcd_operator.plan.facts.loss import loss, node_is_back
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
-from etcd_operator.plan.facts.volumes import volume_replacement_reason, waits_for_outdated_claim
+from etcd_operator.plan.facts.replacement import replacement_reason, required_replacement_reason
+from etcd_operator.plan.facts.volumes import waits_for_outdated_claim
 from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Plan, save
 from etcd_operator.plan.state import is_stopping
@@ -128,7 +129,7 @@ def _removal(state: ClusterState, membership: Membership) -> Removal | None:
         if leaving is None or not can_remove(membership, leaving) or _is_new_replacement(state, membership, leaving):
             return None
         too_many = f"spec.replicas is {spec.replicas}, and there are {len(record.voters)} members"
-        why = volume_replacement_reason(state, leaving) or too_many
+        why = replacement_reason(state, leaving) or too_many
         return Removal(leaving, RemovalCause.SCALE_DOWN, why, retain_volume=_may_be_needed(state, leaving))
     if not may_remove_dead(membership.size, len(membership.in_quorum)):
         return None
@@ -162,29 +163,24 @@ def _may_be_needed(state: ClusterState, member: str) -> bool:
 
 
 def _is_new_replacement(state: ClusterState, membership: Membership, member: str) -> bool:
-    """Return whether `member` replaces one with an outdated volume, and has been a voter for seconds only."""
+    """Return whether `member` replaces a healthy one, and has been a voter for seconds only."""
     pod = state.observed.pods.get(member)
     progressing = pod is not None and pod.problem is None and loss(state, member) is None
-    others = any(volume_replacement_reason(state, name) for name in state.record.voters)
-    return (
-        member not in membership.in_quorum
-        and progressing
-        and others
-        and volume_replacement_reason(state, member) is None
-    )
+    others = any(replacement_reason(state, name) for name in state.record.voters)
+    return member not in membership.in_quorum and progressing and others and replacement_reason(state, member) is None
 
 
 def _down_with_wrong_volume(state: ClusterState, membership: Membership, member: str) -> str | None:
-    """Return why a member that doesn't run is replaced because of its volume, although its data may be there.
+    """Return why a member that doesn't run is replaced, although its data may be there.
 
-    It never had one, or the user wants another one, for example because the disk is full.
+    It never had a volume, or the user wants another volume or member, for example because the disk is full.
     """
     pod = state.observed.pods.get(member)
     if member in membership.in_quorum or pod is None or pod.problem is None:
         return None
     if waits_for_outdated_claim(state, member):
         return f"{member} waits for a volume that is no longer requested"
-    return volume_replacement_reason(state, member)
+    return required_replacement_reason(state, member)
 
 
 def _still_holds(state: ClusterState, membership: Membership, chosen: Removal) -> bool:
@@ -210,7 +206,7 @@ def _still_holds(state: ClusterState, membership: Membership, chosen: Removal) -
 def _with_joining(state: ClusterState, membership: Membership, record: MembershipRecord) -> MembershipRecord:
     """Return `record` with as many joining members as will be missing after the removal.
 
-    While a member with an outdated volume is being replaced, that is one more: the new one votes first. Names of
+    While a member that has its data is being replaced, that is one more: the new one votes first. Names of
     dropped members are never reused.
     """
 
@@ -234,7 +230,7 @@ def _surge(state: ClusterState, record: MembershipRecord) -> int:
     if leaving is not None and leaving.cause is not RemovalCause.SCALE_DOWN:
         return 0
     remaining = (name for name in record.voters if leaving is None or name != leaving.member)
-    return 1 if any(volume_replacement_reason(state, name) for name in remaining) else 0
+    return 1 if any(replacement_reason(state, name) for name in remaining) else 0
 
 
 def _should_give_up(state: ClusterState, membership: Membership, record: MembershipRecord, joining: str) -> bool:

@@ -58,6 +58,18 @@ _on_member("node cut off", events.on_node_of, says="is cut off", do=Nodes.cut_of
 _on_member("cordon", events.on_node_of, says="is cordoned", do=Nodes.cordon)
 
 
+@action(0, 1)
+def cordon_others(cluster, number):
+    """Cordon all nodes except that of one member, so that new members share its node."""
+    world = cluster.world
+    pod = world.members and world.server.find(Kind.POD, NAMESPACE, world.members[number % len(world.members)])
+    if not pod or "nodeName" not in pod["spec"]:
+        return False
+    for node in world.server.list(Kind.NODE):
+        world.nodes.cordon(node["metadata"]["name"], cordoned=node["metadata"]["name"] != pod["spec"]["nodeName"])
+    return True
+
+
 @action(weight=2)
 def nodes_on(cluster):
     """All nodes are on and schedulable, and all members are connected."""

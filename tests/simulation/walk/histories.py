@@ -11,6 +11,7 @@ _KNOWN_DAMAGE = (("damage", "follower"), ("hours", 25), ("settle",))
 _OLD_COPIES = (("hours", 2), ("wait", 2), ("hours", 2), ("wait", 2))
 _BEST_IS_OFF = (("slow", 2), ("write", 3), ("node off", 0), ("put one back", 1))
 _STREAM = (("stream", True), ("settle",), ("write", 2))
+_CROWDED = (("cordon others", 0), ("replace member", 1), ("settle",), ("heal",))
 _THREE_OF_3_6 = {"replicas": 3, "version": "3.6"}
 _NO_REPAIR = {"maintenance": "no repair"}
 
@@ -67,6 +68,9 @@ PROCESSES = (
     ),
     ({"replicas": 3}, [("replicas", 5), ("wait", 5), ("replicas", 3)], 3),
     ({"replicas": 3}, [("replicas", 1)], 10),
+    ({}, [("replace member", 0)], 20),
+    ({}, [("damage", "leader"), ("replace member", 1)], 20),
+    ({"replicas": 3}, [*_CROWDED, ("hours", 2), ("rebalance", True)], 20),
     ({}, [("replicas", 0), ("settle",)], 1),
     ({}, [("allow expansion",), ("volume size", "16Gi")], 10),
     ({}, [("node off", 0), ("settle",)], 1),

@@ -8,7 +8,7 @@ import yaml
 from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
 from etcd_operator.etcd.versions import NEWEST
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import ACCEPT_ROLLBACK, DEFRAGMENT, PASSWORD_FOR, ROTATE
+from etcd_operator.resources.ownership import ACCEPT_ROLLBACK, DEFRAGMENT, PASSWORD_FOR, REPLACE, ROTATE
 from tests.simulation import events, own_certificates, restore_requests, rotations, streamer, users, volume_changes
 from tests.simulation.actual_state import actual_state
 from tests.simulation.auth_store import KEY
@@ -227,6 +227,19 @@ def renew(cluster, how):
 @action(weight=2)
 def defragment(cluster):
     return annotate(cluster, DEFRAGMENT, str(cluster.next_number()))
+
+
+@action(0, 1, 2, None, weight=2)
+def replace_member(cluster, number):
+    """Ask for the replacement of a voter, or withdraw the request."""
+    voters = cluster.world.record.voters
+    return bool(voters) and annotate(cluster, REPLACE, None if number is None else voters[number % len(voters)])
+
+
+@action(True, True, False, weight=2)
+def rebalance(cluster, enabled):
+    present = (cluster.world.cluster or {"spec": {}})["spec"].get("maintenance") or maintenance_settings()
+    return change(cluster, {"maintenance": present | {"rebalance": enabled}})
 
 
 @action()

@@ -14,7 +14,7 @@ from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import DEFRAGMENT
+from etcd_operator.resources.ownership import DEFRAGMENT, REPLACE
 from tests.simulation import auth_invariants, invariants, outcomes, rotations, streams
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import is_ready, require
@@ -71,6 +71,7 @@ def says_what_waits(world):
         "rotat": annotations.get(ROTATE_CA, rotated) != rotated and not rotations.rotation(world),
         "defragment": annotations.get(DEFRAGMENT) not in (None, world.record.maintenance.request),
         "replicas": len(world.members) != world.replicas and not reasons,
+        "replace": annotations.get(REPLACE) in world.members and not reasons,
         "version": world.record.target_version != spec["version"] and not reasons,
     }
     for word, waits in waiting.items():
@@ -83,6 +84,9 @@ def is_as_specified(world):
     require(world, plan["action"] == "Stable", f"S4: waits forever: {plan['action']}: {plan['message']}")
     require(world, not truth.open_restores(world), "S4: Stable, but an EtcdRestore hasn't ended")
     require(world, not rotations.rotation(world), "S4: Stable, but a rotation hasn't ended")
+    requested = world.cluster["metadata"].get("annotations", {}).get(REPLACE)
+    require(world, requested not in world.members, f"S4: Stable, but {requested} wasn't replaced")
+    require(world, not world.record.maintenance.moving, "S4: Stable, but a move hasn't ended")
     wanted = world.cluster["spec"].get("auth", {}).get("enabled", False)
     require(
         world, auth_invariants.store_of(world).enabled == wanted, "S4: Stable, but authentication is not as specified"

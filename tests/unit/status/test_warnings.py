@@ -62,8 +62,7 @@ def test_the_warning_says_where_how_many_and_what_to_do() -> None:
     (warning,) = warnings(placed("aab", *ONE_FREE))
     assert warning.message == (
         "2 of 3 voters run on node node-a. If it fails, the cluster loses quorum. Members can be spread over 3 nodes. "
-        "To move a member, wait until all members are healthy, then delete that member's "
-        "PersistentVolumeClaim and then its Pod"
+        f"Set maintenance.rebalance to true, or move a member with kubectl etcd replace orders {MEMBERS[1]} -n shop"
     )
 
 
