@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from kubectl_etcd import adopt_cli, change_cli, read_cli, replace_cli, revert_cli
+from kubectl_etcd import adopt_cli, change_cli, read_cli, replace_cli, revert_cli, top_cli
 from kubectl_etcd.errors import nearest
 from kubectl_etcd.options import kubectl_options
 from kubectl_etcd.terminal import clean, say
@@ -63,6 +63,7 @@ def complete(words: tuple[str, ...]) -> None:
 
 for _each in (
     *read_cli.COMMANDS,
+    top_cli.top,
     *revert_cli.COMMANDS,
     *change_cli.COMMANDS,
     replace_cli.replace,

@@ -21,7 +21,7 @@ QUOTA = 2**21
 class Pair:
     """Two members on this machine. It answers `ask_pod` as the API server does."""
 
-    def __init__(self, stack, minor, folder):
+    def __init__(self, stack, minor, folder, **more):
         ports = iter(free_ports(6))
         self.urls = {name: [f"http://127.0.0.1:{next(ports)}" for _ in range(3)] for name in "ab"}
         self.ctl = [
@@ -41,9 +41,11 @@ class Pair:
                 "listen-metrics-urls": metrics,
                 "initial-cluster": ",".join(f"{each}={urls[1]}" for each, urls in self.urls.items()),
                 "quota-backend-bytes": QUOTA,
+                **more,
             }
             command = [binaries.ensure("etcd", version=minor), *(f"--{key}={value}" for key, value in flags.items())]
-            self.processes[name] = stack.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL))
+            log = stack.enter_context((folder / f"{name}.log").open("wb"))
+            self.processes[name] = stack.enter_context(subprocess.Popen(command, stderr=log))
             stack.callback(self.processes[name].kill)
 
     def ask_pod(self, _namespace, pod, _port, path, *, within):
