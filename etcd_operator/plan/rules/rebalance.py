@@ -6,7 +6,7 @@ move gets one new member, which joins only if the scheduler has put it in a bett
 | the last move | the next one may start |
 | --- | --- |
 | has succeeded | at once, unless the members are where they were before it |
-| has found no better place | after a day, and only if the usable nodes or the members' nodes have changed |
+| has found no better place, or its learner didn't catch up | after a day, and only if the usable nodes or the members' nodes have changed |
 | was interrupted | after a day |
 """
 
@@ -35,6 +35,9 @@ if TYPE_CHECKING:
 
 JOINS_WITHIN = timedelta(minutes=10)
 """How long the new member may take to become a learner. An autoscaler may have to add a node for it."""
+
+VOTES_WITHIN = timedelta(hours=1)
+"""How long it may take to become a voter. Rollouts and defragmentation wait for a learner, so that has to end."""
 
 
 def rebalance(state: ClusterState) -> Plan | None:
@@ -111,6 +114,8 @@ def _end(state: ClusterState, membership: Membership, move: Move) -> Plan | None
         ended = replace(ended, failure=why, layout="")
     elif why := _bad_place(state, move, is_late=is_late):
         ended = replace(ended, failure=why)
+    elif move.replacement in membership.learners and not is_recent(state, move.started_at, VOTES_WITHIN):
+        ended = replace(ended, failure=f"{move.replacement} didn't catch up with the leader in time")
     elif is_late:
         ended = replace(ended, failure=f"{move.replacement} didn't join in time", layout="")
     else:

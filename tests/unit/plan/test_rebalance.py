@@ -13,7 +13,7 @@ from etcd_operator.plan.rules.rebalance import JOINS_WITHIN, rebalance
 from etcd_operator.record import RemovalCause
 from etcd_operator.record.maintenance import Move
 from etcd_operator.resources.ownership import REPLACE
-from tests.builders import NOW, a_node, having, not_responding, with_joining, with_record
+from tests.builders import NOW, a_node, having, not_responding, with_joining, with_learner, with_record
 from tests.spec import maintenance_settings
 from tests.unit.plan.decide import cluster_state, decide
 from tests.unit.plan.maintained import AGREED, CALM, A, B, C, D, changed, maintained, recorded, settings
@@ -116,6 +116,15 @@ def test_a_new_member_without_a_node_is_given_up_after_a_while():
     assert move_after(waiting) is None
     ended = move_after(replace(waiting, at=waiting.at + JOINS_WITHIN))
     assert "no node or volume" in ended.failure
+    assert move_after(later(recorded(CROWDED, move=ended), days=2)) is None
+
+
+def test_a_learner_that_never_catches_up_is_given_up_and_not_added_again():
+    slow = with_learner(moving("z1"), D, started=False)
+    assert move_after(later(slow, minutes=59)) is None
+    ended = move_after(later(slow, hours=1))
+    assert "didn't catch up" in ended.failure
+    assert decide(recorded(slow, move=ended)).record.joining == ()
     assert move_after(later(recorded(CROWDED, move=ended), days=2)) is None
 
 
