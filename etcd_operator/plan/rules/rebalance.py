@@ -6,7 +6,7 @@ move gets one new member, which joins only if the scheduler has put it in a bett
 | the last move | the next one may start |
 | --- | --- |
 | has succeeded | at once, unless the members are where they were before it |
-| has found no better place, or its learner didn't catch up | after a day, and only if the usable nodes or the members' nodes have changed |
+| had no better place, or a slow learner | after a day, and only if the usable or the members' nodes have changed |
 | was interrupted | after a day |
 """
 
