@@ -1165,7 +1165,7 @@ spec:
                       type: object
                       properties:
                         interval:
-                          description: How often changes are uploaded. If the whole cluster is lost, the writes of this time are lost.
+                          description: How often changes are uploaded. If the whole cluster is lost, about one interval of writes is lost with it.
                           type: string
                           default: 5s
                           maxLength: 20

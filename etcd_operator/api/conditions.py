@@ -177,7 +177,7 @@ class Reason(Word):
     NOT_RESTORABLE = "NotRestorable", "A restore without `path` wouldn't take the last backup."
     STORE_NOT_CHECKED = "StoreNotChecked", "It isn't known which backup a restore would take."
     STREAMING = "Streaming", "The change stream is uploaded as it happens, and has a base snapshot."
-    STREAM_NOT_RUNNING = "NotRunning", "The Pod of the change stream doesn't run, or an emergency has stopped it."
+    STREAM_NOT_RUNNING = "NotRunning", "The change stream's Pod isn't running, or an emergency has stopped it."
     STREAM_UNREACHABLE = "StreamUnreachable", "The Pod of the change stream doesn't respond to the operator."
     STORE_FAILING = "StoreFailing", "The change stream can't be uploaded."
     BEHIND = "Behind", "Recent writes may be missing from the change stream."
