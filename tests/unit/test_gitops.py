@@ -101,7 +101,11 @@ TABLE: dict[str, tuple[Observation, str, str]] = {
         "all members must be ready",
     ),
     "the quorum is lost": (_without_quorum(not_responding(STABLE, TWO, THREE)), "Degraded", "0 of 3 voters healthy"),
-    "all members restart": (_without_quorum(_without_process(STABLE, ONE, TWO, THREE)), "Progressing", "no quorum"),
+    "all members restart": (
+        _without_quorum(_without_process(STABLE, ONE, TWO, THREE)),
+        "Progressing",
+        "lost its quorum",
+    ),
     "no member is reachable": (not_responding(STABLE), "Degraded", "no member responds to the operator"),
     "no Pod is ready": (
         having(STABLE, *(replace(pod, ready=False) for pod in STABLE.pods.values())),
