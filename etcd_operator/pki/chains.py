@@ -14,20 +14,19 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from etcd_operator.pki.check import ca_problem
-from etcd_operator.pki.issue import Fresh, KeyPair, Profile, extension, issue, private_key
+from etcd_operator.pki.issue import CACHED, Fresh, KeyPair, Profile, extension, issue, private_key
 from etcd_operator.pki.paths import Path, is_root, server_path, title, usage_problem, validity_problem
 from etcd_operator.pki.reading import read_certificates, read_key
 
 _Read = TypeVar("_Read")
 
-_CACHE = 1024
 _SERVER_CURVES = (ec.SECP256R1, ec.SECP384R1)
 _TRIAL_NAME = "trial.invalid"
 _TRIAL = Fresh(ec.derive_private_key(1, ec.SECP256R1()), serial=1)
 """For a certificate that only tests a chain, and never leaves this module."""
 
 
-@lru_cache(maxsize=_CACHE)
+@lru_cache(maxsize=CACHED)
 def certificates(pem: bytes) -> tuple[bytes, ...]:
     """Return the certificates of a bundle, each in the same notation; none if it can't be read."""
     try:
@@ -36,7 +35,7 @@ def certificates(pem: bytes) -> tuple[bytes, ...]:
         return ()
 
 
-@lru_cache(maxsize=_CACHE)
+@lru_cache(maxsize=CACHED)
 def key_id(certificate: bytes) -> str:
     """Return a digest of the key and the subject, which stays the same when a CA is renewed. Raises ValueError."""
     parsed = x509.load_pem_x509_certificate(certificate)
@@ -44,7 +43,7 @@ def key_id(certificate: bytes) -> str:
     return hashlib.sha256(key + parsed.subject.public_bytes()).hexdigest()
 
 
-@lru_cache(maxsize=_CACHE)
+@lru_cache(maxsize=CACHED)
 def anchor_id(anchor: bytes, chain: bytes) -> str:
     """Return what identifies the CA that clients trust for `chain`. Only CAs with the same ID can replace each other.
 

@@ -10,9 +10,7 @@ from cryptography import x509
 from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.x509.oid import NameOID
 
-from etcd_operator.pki.issue import CA_LIFETIME, CLOCK_SKEW, KeyPair, Profile, extension, private_key
-
-_CACHE = 1024
+from etcd_operator.pki.issue import CA_LIFETIME, CACHED, CLOCK_SKEW, KeyPair, Profile, extension, private_key
 
 
 class Reissue(StrEnum):
@@ -74,14 +72,14 @@ def ca_problem(ca: KeyPair, *, now: datetime) -> str | None:
     return None if now < not_after else f"it expired at {not_after.isoformat()}"
 
 
-@lru_cache(maxsize=_CACHE)
+@lru_cache(maxsize=CACHED)
 def validity(certificate: bytes) -> tuple[datetime, datetime]:
     """Return from when and until when a certificate (PEM) is valid. Raises ValueError."""
     parsed = x509.load_pem_x509_certificate(certificate)
     return parsed.not_valid_before_utc, parsed.not_valid_after_utc
 
 
-@lru_cache(maxsize=_CACHE)
+@lru_cache(maxsize=CACHED)
 def _defect(leaf: KeyPair, profile: Profile, common_name: str, names: frozenset[str], bundle: bytes) -> Reissue | None:
     try:
         certificate = x509.load_pem_x509_certificate(leaf.certificate)
@@ -97,7 +95,7 @@ def _defect(leaf: KeyPair, profile: Profile, common_name: str, names: frozenset[
     return next((reason for reason, holds in checks.items() if not holds), None)
 
 
-@lru_cache(maxsize=_CACHE)
+@lru_cache(maxsize=CACHED)
 def ca_defect(ca: KeyPair) -> str | None:
     """Return the same as `ca_problem`, but not that the CA has expired."""
     try:
@@ -113,7 +111,7 @@ def ca_defect(ca: KeyPair) -> str | None:
     return None
 
 
-@lru_cache(maxsize=_CACHE)
+@lru_cache(maxsize=CACHED)
 def is_signed(certificate: bytes, *, by: bytes) -> bool:
     """Return whether the first certificate of a chain is signed by a CA in the bundle `by`."""
     return any(is_issued(leaf, by=ca) for leaf in _cas(certificate)[:1] for ca in _cas(by))
@@ -173,7 +171,7 @@ def _usage(certificate: x509.Certificate) -> frozenset[x509.ObjectIdentifier]:
         return frozenset()
 
 
-@lru_cache(maxsize=_CACHE)
+@lru_cache(maxsize=CACHED)
 def _normal(name: str) -> str:
     try:
         return str(ipaddress.ip_address(name))

@@ -14,6 +14,9 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+CACHED = 16_384
+"""Entries of each cache of parsed certificates and keys. A cluster needs up to 12, and too small a cache never hits."""
+
 CA_LIFETIME = timedelta(days=3650)
 """CAs outlive most clusters, because a new one restarts every member (etcd-behavior.md#tls-and-dns)."""
 
@@ -149,7 +152,7 @@ def bundle(*certificates: bytes) -> bytes:
     return b"".join(dict.fromkeys(certificate.strip() + b"\n" for certificate in certificates))
 
 
-@lru_cache(maxsize=256)  # checking an RSA key takes up to a second
+@lru_cache(maxsize=CACHED)  # checking an RSA key takes up to a second
 def private_key(pem: bytes) -> PrivateKey:
     """Parse `pem`. Raises ValueError if it isn't an unencrypted ECDSA, RSA or Ed25519 key."""
     try:

@@ -16,9 +16,8 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.serialization import Encoding, PrivateFormat, pkcs7
 
-from etcd_operator.pki.issue import PrivateKey
+from etcd_operator.pki.issue import CACHED, PrivateKey
 
-_CACHE = 256
 _BLOCK = re.compile(r"-----BEGIN\s([A-Z0-9#\s]{1,40})-----((?:[^-]|-(?!-))*)-----END")
 _LINE_BREAKS = re.compile(r"\\[rn]|\s")
 """White space, and line breaks as they are copied from JSON."""
@@ -28,7 +27,7 @@ _PKCS12 = re.compile(rb"\x30(\x80|\x82..)\x02\x01\x03\x30", re.DOTALL)
 _ENCRYPTED = "it is encrypted: remove the password with openssl pkey"
 
 
-@lru_cache(maxsize=_CACHE)
+@lru_cache(maxsize=CACHED)
 def read_certificates(content: bytes) -> tuple[x509.Certificate, ...]:
     """Return the certificates in PEM, DER or PKCS 7, without duplicates. Keys and other text are skipped.
 
@@ -41,7 +40,7 @@ def read_certificates(content: bytes) -> tuple[x509.Certificate, ...]:
     return tuple(dict.fromkeys(found))
 
 
-@lru_cache(maxsize=_CACHE)  # checking an RSA key takes up to a second
+@lru_cache(maxsize=CACHED)  # checking an RSA key takes up to a second
 def read_key(content: bytes) -> bytes:
     """Return the first private key in PEM or DER as PEM that etcd reads. Raises ValueError as `read_certificates`."""
     blocks = list(_blocks(content))
