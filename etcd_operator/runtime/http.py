@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
 from contextlib import asynccontextmanager
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from aiohttp import web
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 
 if TYPE_CHECKING:
-    import asyncio
     from collections.abc import AsyncIterator, Callable
 
-    from prometheus_client import CollectorRegistry
+    from prometheus_client import CollectorRegistry, Metric
 
 
 @asynccontextmanager
@@ -33,7 +34,7 @@ async def serve(
         return web.Response(text="ok") if ready.is_set() else web.Response(status=503, text="not watching yet")
 
     async def metrics(_: web.Request) -> web.Response:
-        return web.Response(body=generate_latest(registry), headers={"Content-Type": CONTENT_TYPE_LATEST})
+        return web.Response(body=await _exposition(registry), headers={"Content-Type": CONTENT_TYPE_LATEST})
 
     app = web.Application()
     app.add_routes([web.get("/livez", livez), web.get("/readyz", readyz), web.get("/metrics", metrics)])
@@ -44,3 +45,23 @@ async def serve(
         yield
     finally:
         await runner.cleanup()
+
+
+async def _exposition(registry: CollectorRegistry) -> bytes:
+    """Return all metrics as text, and let reconciles run between two metrics.
+
+    A thread could see a series that a reconcile has removed and is about to set again, which would reset its alerts.
+    """
+    parts = []
+    for metric in registry.collect():
+        parts.append(generate_latest(_Collected(metric)))
+        await asyncio.sleep(0)
+    return b"".join(parts)
+
+
+@dataclass(frozen=True)
+class _Collected:
+    metric: Metric
+
+    def collect(self) -> list[Metric]:
+        return [self.metric]

@@ -7,8 +7,9 @@ import socket
 
 import aiohttp
 import pytest
+from prometheus_client import generate_latest
 
-from etcd_operator.runtime.http import serve
+from etcd_operator.runtime.http import _exposition, serve
 from etcd_operator.runtime.metrics import Metrics
 
 
@@ -46,3 +47,12 @@ async def test_metrics_are_served_for_prometheus() -> None:
     assert status == 200
     assert "etcd_operator_leader 0.0" in text
     assert kind.startswith("text/plain")
+
+
+async def test_other_tasks_run_while_the_metrics_are_written() -> None:
+    metrics = Metrics()
+    metrics.phase.labels("shop", "orders", "Running").set(1)
+    writing = asyncio.create_task(_exposition(metrics.registry))
+    await asyncio.sleep(0)
+    assert not writing.done()
+    assert await writing == generate_latest(metrics.registry)
