@@ -151,7 +151,13 @@ class Metrics:
         self.api_requests.labels(verb, kind.value.plural, str(code)).inc()
 
     def forget(self, namespace: str, cluster: str) -> None:
-        """Remove the series of a cluster that is deleted, or that another replica manages."""
+        """Remove the series of a deleted cluster. This scans the series of all clusters."""
         for metric, labels in self.labels.items():
             if "cluster" in labels:
                 metric.remove_by_labels({"namespace": namespace, "cluster": cluster})
+
+    def forget_all(self) -> None:
+        """Remove the series of all clusters, because another replica manages them."""
+        for metric, labels in self.labels.items():
+            if "cluster" in labels:
+                metric.clear()

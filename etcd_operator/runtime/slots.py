@@ -1,8 +1,9 @@
-"""Limits how many objects are reconciled at the same time. Objects that have changed go first."""
+"""Limits how many objects are reconciled at the same time. Objects that have changed get most turns."""
 
 from __future__ import annotations
 
 import asyncio
+import itertools
 from contextlib import ExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Generic, TypeVar
 
@@ -17,6 +18,9 @@ AT_A_TIME = 24
 LONGEST = 1.0
 """Seconds after which a reconcile no longer counts toward the limit: it is waiting for responses and uses no CPU."""
 
+ROUTINE_TURN = 3
+"""Every third free slot goes to a routine reconcile, so that busy objects can't keep the others from being observed."""
+
 
 class Slots(Generic[Key]):
     """The slots for running reconciles, and the queue of waiting objects."""
@@ -25,6 +29,7 @@ class Slots(Generic[Key]):
         self._free = places
         self._urgent: dict[Key, asyncio.Future[None]] = {}
         self._routine: dict[Key, asyncio.Future[None]] = {}
+        self._turns = itertools.cycle(range(1, ROUTINE_TURN + 1))
 
     @asynccontextmanager
     async def take(self, key: Key, *, urgent: bool) -> AsyncIterator[None]:
@@ -39,7 +44,7 @@ class Slots(Generic[Key]):
                 timer.cancel()
 
     def hurry(self, key: Key) -> None:
-        """If `key` is waiting, move it ahead of all routine reconciles."""
+        """If `key` is waiting, move it to the queue of urgent reconciles."""
         if (waiting := self._routine.pop(key, None)) is not None:
             self._urgent[key] = waiting
 
@@ -61,7 +66,8 @@ class Slots(Generic[Key]):
 
     def _pass_on(self) -> None:
         """Give a free slot to the next waiting object."""
-        for waiting in (self._urgent, self._routine):
+        is_routine_turn = next(self._turns) == ROUTINE_TURN
+        for waiting in (self._routine, self._urgent) if is_routine_turn else (self._urgent, self._routine):
             while waiting:
                 place = waiting.pop(next(iter(waiting)))
                 if not place.done():

@@ -1,6 +1,6 @@
 """Runs one worker task per object, so that a slow object never delays another.
 
-A limited number of objects is reconciled at the same time. Objects that have changed go before routine reconciles.
+A limited number of objects is reconciled at the same time. Objects that have changed get most turns.
 """
 
 from __future__ import annotations
@@ -41,8 +41,11 @@ RESYNC = 30.0
 ROUTINE = 5.0
 """A reconcile that requests the next one after this many seconds or more has nothing to do."""
 
+PATIENCE = 1 / 60
+"""An object that has waited without an event or a step sleeps for this share of that time, up to `ROUTINE`."""
+
 RESYNCS_PER_SECOND = 50.0
-"""Routine reconciles per second for all clusters together. Each takes about 12 ms of CPU time."""
+"""The most routine reconciles per second, for all objects of a kind together."""
 
 Key = tuple[Kind, str, str]
 """Kind, namespace and name."""
@@ -68,6 +71,14 @@ class SupportsReconcile(Protocol):
 class _Worker:
     wake: asyncio.Event = field(default_factory=asyncio.Event)
     urgent: bool = False
+    active_at: float = field(default_factory=lambda: asyncio.get_running_loop().time())
+
+    def stretched(self, delay: float) -> float:
+        """Return the delay that a reconcile has requested, or a longer one if the object has been waiting for long."""
+        now = asyncio.get_running_loop().time()
+        if not 0 < delay < ROUTINE:
+            self.active_at = now
+        return max(delay, min(ROUTINE, (now - self.active_at) * PATIENCE))
 
 
 class Workers:
@@ -104,7 +115,7 @@ class Workers:
         self._leading = False
 
     def wake(self, namespace: str, name: str, *, changed: bool = True) -> None:
-        """Reconcile the object now. If it has `changed`, it goes before all routine reconciles.
+        """Reconcile the object now. If it has `changed`, it is queued as urgent.
 
         Does nothing while another replica leads.
         """
@@ -118,7 +129,7 @@ class Workers:
             task.add_done_callback(self._tasks.discard)
         worker.wake.set()
         if changed:
-            worker.urgent = True
+            worker.urgent, worker.active_at = True, asyncio.get_running_loop().time()
             self._slots.hurry((self._kind, namespace, name))
 
     async def lead(self) -> None:
@@ -135,6 +146,8 @@ class Workers:
                 await stop(self._tasks)
             finally:
                 self._workers.clear()
+                if self._kind is Kind.CLUSTER:
+                    self._metrics.forget_all()
 
     async def _resync(self) -> None:
         uids: set[str] = set()
@@ -173,6 +186,7 @@ class Workers:
                         delay = await self._timed(reconciler, namespace)
                     if delay == inf and not wake.is_set():
                         return
+                    delay = worker.stretched(delay)
                     worker.urgent = worker.urgent or delay < ROUTINE
                     delay = self._spread(delay, name)
                     pause = FIRST_RETRY
@@ -195,7 +209,7 @@ class Workers:
                         await wake.wait()
         finally:
             self._workers.pop((namespace, name), None)
-            if self._kind is Kind.CLUSTER:
+            if self._kind is Kind.CLUSTER and self._leading:
                 self._metrics.forget(namespace, name)
             await finish(reconciler.close())
 

@@ -57,6 +57,17 @@ def test_changed_objects_go_before_routine_reconciles() -> None:
     run(scenario())
 
 
+def test_routine_reconciles_get_every_third_turn() -> None:
+    async def scenario() -> None:
+        race = Race(1)
+        await race.start("running", "x", "y", lasting=0.5)
+        await race.start(*"abcde", lasting=0.5, urgent=True)
+        await race.ends()
+        assert "".join(race.began[1:]) == "abxcdye"
+
+    run(scenario())
+
+
 def test_a_task_that_takes_too_long_no_longer_blocks_others() -> None:
     async def scenario() -> None:
         race = Race(1)

@@ -9,13 +9,14 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 import pytest
+from prometheus_client import generate_latest
 from structlog.testing import capture_logs
 
 from etcd_operator.kube.errors import Conflict, KubeError, NotFound, ServerFailed, Unreachable
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.metrics import Metrics
 from etcd_operator.runtime.slots import AT_A_TIME
-from etcd_operator.runtime.workers import LAST_RETRY, RESYNC, Workers
+from etcd_operator.runtime.workers import LAST_RETRY, RESYNC, ROUTINE, Workers
 from tests.builders import cluster_json
 from tests.unit.fakes import FakeKube
 from tests.unit.virtual_time import now, run
@@ -165,6 +166,24 @@ def test_each_reconcile_returns_when_the_next_one_starts() -> None:
     run(scenario())
 
 
+def test_a_long_wait_is_checked_less_often_until_something_happens() -> None:
+    async def scenario() -> None:
+        stand = Harness(reconcilers={"orders": FakeReconciler([0.25])})
+        stand.exists("orders")
+        at = stand.reconcilers["orders"].at
+        async with stand.leading():
+            await asyncio.sleep(10)
+            assert at[-1] - at[-2] == pytest.approx(0.25)
+            await asyncio.sleep(1800)
+            assert at[-1] - at[-2] == pytest.approx(ROUTINE)
+            assert at[-2] - at[-3] == pytest.approx(ROUTINE)
+            stand.workers.wake("shop", "orders")
+            await asyncio.sleep(1)
+            assert at[-1] - at[-2] == pytest.approx(0.25)
+
+    run(scenario())
+
+
 def test_a_stuck_cluster_does_not_delay_other_clusters() -> None:
     async def scenario() -> None:
         stand = Harness()
@@ -246,6 +265,17 @@ def test_all_tasks_end_and_close_their_connections_when_leadership_is_lost() -> 
         stand.workers.wake("shop", "orders")
         await asyncio.sleep(60)
         assert len(stand.reconcilers["orders"].at) == 1
+
+    run(scenario())
+
+
+def test_no_cluster_has_metrics_after_leadership_is_lost() -> None:
+    async def scenario() -> None:
+        stand = Harness()
+        stand.exists("orders")
+        async with stand.leading():
+            stand.metrics.phase.labels("shop", "orders", "Running").set(1)
+        assert b"cluster=" not in generate_latest(stand.metrics.registry)
 
     run(scenario())
 
@@ -444,7 +474,8 @@ LONGEST_WAIT = 30.0
 class ManyClusters:
     """Many stable clusters whose reconciles share one CPU. `at` has the start times by cluster."""
 
-    def __init__(self) -> None:
+    def __init__(self, waiting: int = 0) -> None:
+        self.waiting = {f"orders-{number}" for number in range(waiting)}
         self.kube, self.at = FakeKube(), dict[str, list[float]]()
         for number in range(MANY):
             self.exists(f"orders-{number}")
@@ -477,7 +508,7 @@ class _StableCluster:
         self.busy.at.setdefault(self.name, []).append(now())
         async with self.busy.processor:
             await asyncio.sleep(COST)
-        return 5.0
+        return 1.0 if self.name in self.busy.waiting else 5.0
 
     async def close(self) -> None:
         """Do nothing."""
@@ -499,6 +530,19 @@ def test_1000_stable_clusters_are_reconciled_in_time_and_a_changed_one_at_once()
             assert max(later - earlier for earlier, later in itertools.pairwise((0.0, *at, now()))) < LONGEST_WAIT
         count = sum(len(at) for at in busy.at.values())
         assert count * COST / now() < 0.8, "routine reconciles leave no CPU time for anything else"
+        leading.cancel()
+        await asyncio.gather(leading, return_exceptions=True)
+
+    run(scenario())
+
+
+def test_100_waiting_clusters_do_not_keep_the_other_900_from_being_reconciled() -> None:
+    async def scenario() -> None:
+        busy = ManyClusters(waiting=100)
+        leading = asyncio.create_task(busy.workers.lead())
+        await asyncio.sleep(100)
+        assert min(len(at) for at in busy.at.values()) > 1
+        assert len(busy.at) == MANY
         leading.cancel()
         await asyncio.gather(leading, return_exceptions=True)
 
