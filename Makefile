@@ -32,7 +32,7 @@ cluster: $(READY) ## Starts a local Kubernetes with three nodes, and prints the 
 	$(BIN)/python -m e2e.cluster up
 
 test: $(READY) ## Runs the main tests, from the linter to a real Kubernetes; KUBERNETES=1.31 for the oldest version
-	tests/run-parts lint docs unit quick-simulation quick-integration quick-scenarios
+	BESIDE=quick-simulation tests/run-parts lint docs unit quick-integration quick-scenarios
 
 # The mutants only get the processor time that all others leave, so they need longer than alone.
 test-all: $(READY) ## Runs all tests with all versions of etcd, and the mutants
