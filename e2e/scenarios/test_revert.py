@@ -16,6 +16,8 @@ from e2e.support.plugin import Plugin
 from e2e.support.service import service
 from e2e.support.store import Store, secret
 from e2e.support.waiting import eventually
+from etcd_operator.agent_api.revert import undone_revisions
+from etcd_operator.resources.revert_job import REVERT
 
 HOSTILE = b"/config/hunter2\x1b]0;title\x07\xff"
 GOOD = {b"/config/hunter2-%03d" % number: b"swordfish" for number in range(300)} | {HOSTILE: b"\x1b[2J"}
@@ -96,6 +98,26 @@ def test_a_cluster_without_backups_gets_its_keys_back_and_the_revert_is_undone(o
         assert {pod["metadata"]["name"] for pod in kube.list(Kind.POD, namespace)} == set(orders.members())
 
     eventually(only_members_are_left)
+
+
+def test_a_revert_whose_pod_is_deleted_is_continued_by_another_job(orders, plugin):
+    kube, namespace = orders.kube, orders.namespace
+    good = {b"/config/%06d" % number: b"good" for number in range(50_000)}
+    with _client(orders.apply(replicas=1).becomes_healthy()) as keys:
+        target = keys.write(good)
+        revisions = (f"--to-revision={target}", f"--until-revision={keys.delete_prefix(b'/config/')}")
+        revert = plugin.json("revert", "orders", "--prefix=/config/", *revisions, "--yes", "--no-wait")
+
+        def has_begun():
+            assert keys.revision() > target + 1
+
+        eventually(has_begun, every=0.01)
+        (pod,) = kube.list(Kind.POD, namespace, labels=f"{REVERT}={revert['metadata']['uid']}")
+        kube.delete(Kind.POD, namespace, pod["metadata"]["name"])
+        status = _reaches(orders, revert["metadata"]["name"], "Complete")
+        assert (status["attempts"], status["keys"]["alreadyBack"] > 0) == (2, True), status
+        print(status, len(undone_revisions(status["undo"])), keys.revision() - target - 1)
+        assert keys.read(b"/config/") == good
 
 
 def test_the_change_stream_reverts_to_a_time_that_etcd_has_compacted(cluster, orders, plugin):

@@ -128,7 +128,7 @@ def revert(console: Console, access: Access, **values: Any) -> None:
             check_gap(plan, values["accept_gap_until"] or 0)
             with _recording(console) as record:
                 apply(live, keys, ledger, plan.revision, record)
-        counts = {verdict: ledger.counts().get(verdict, (0, 0))[0] for verdict in Verdict}
+        counts = dict.fromkeys(Verdict, 0) | {Verdict(name): count for name, (count, _) in ledger.counts().items()}
         listed = _listed(ledger, values["listed"])
     document = {
         "source": plan.source,

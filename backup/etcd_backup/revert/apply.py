@@ -26,7 +26,7 @@ Batch = list[tuple["Entry", Write]]
 
 def apply(live: Live, keys: Keys, ledger: Ledger, planned_at: int, record: Callable[[int], None]) -> None:
     """Write the keys of the ledger, and leave the result there. `record` gets the revision of each transaction."""
-    if not any(verdict in ledger.counts() for verdict in WRITES):
+    if ledger.counts().keys().isdisjoint(WRITES):
         return
     for batch in _batches(ledger):
         _write(live, ledger, batch, record, live.failures)

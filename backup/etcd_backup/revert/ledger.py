@@ -124,11 +124,13 @@ class Ledger:
 
     def counts(self) -> dict[str, tuple[int, int]]:
         """Return for each verdict the number of keys, and the bytes of those keys and their old values."""
-        rows = self._db.execute(
-            """SELECT verdict, count(*), sum(length(key) + coalesce(length(value), 0))
-            FROM verdicts LEFT JOIN old USING (key) GROUP BY verdict"""
-        )
-        return {verdict: (count, size) for verdict, count, size in rows}
+        found: dict[str, tuple[int, int]] = {}
+        # GROUP BY would sort in a temporary file, and a container has no folder for that.
+        query = "SELECT verdict, length(key) + coalesce(length(value), 0) FROM verdicts LEFT JOIN old USING (key)"
+        for verdict, size in self._db.execute(query):
+            count, total = found.get(verdict, (0, 0))
+            found[verdict] = (count + 1, total + size)
+        return found
 
     def _set(self, key: bytes, column: str, revision: int) -> None:
         insert = f"INSERT INTO keys (key, {column}) VALUES (?, ?)"  # noqa: S608

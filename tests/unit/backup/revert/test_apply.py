@@ -1,5 +1,7 @@
 """What happens between the plan of a revert and its end."""
 
+import sqlite3
+
 from tests.unit.backup.revert.model import Model, revert
 
 
@@ -28,3 +30,19 @@ def test_transactions_stay_within_the_limits_of_etcd():
     _, recorded = revert(etcd, target, until)
     assert [sum(each.revision == revision for each in etcd.log) for revision in sorted(recorded)] == [128, 1, 1, 1]
     assert etcd.values() == good
+
+
+def test_no_query_needs_a_temporary_file(monkeypatch):
+    """The Job's root file system is read-only, and SQLite only creates such a file for many keys."""
+    connect, plans = sqlite3.connect, set()
+
+    class Explaining(sqlite3.Connection):
+        def execute(self, query, values=()):
+            plans.update(row[1] for row in super().execute(f"EXPLAIN {query}", values))
+            return super().execute(query, values)
+
+    monkeypatch.setattr(sqlite3, "connect", lambda path: connect(path, factory=Explaining))
+    etcd = Model()
+    revert(etcd, etcd.write(a=b"1"), etcd.write(a=None))
+    assert "OpenRead" in plans
+    assert plans.isdisjoint({"SorterOpen", "OpenAutoindex"})
