@@ -6,6 +6,8 @@ import random
 import signal
 import subprocess
 import threading
+import time
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pyrage
@@ -20,6 +22,7 @@ from e2e.support.waiting import eventually
 from etcd_backup.revert.keys import Keys
 from etcd_backup.revert.live import Live
 from etcd_operator.agent_api.revert import key_text, undone_revisions
+from kubectl_etcd import compaction
 from tests.integration.backup import streams
 
 HOSTILE = b"/app/\x1b]0;title\x07\xff\x00\\"
@@ -286,6 +289,24 @@ def test_the_change_stream_has_times_and_all_deletions(cluster, location, tmp_pa
         assert (done["source"], counted(done)) == ("the change stream", {"create": 18, "skippedNewer": 2})
         del good[b"/app/000001"]
         assert keys.read(b"/app/") == good | better | {b"/app/000002": b"not streamed"}
+
+
+def test_the_metrics_from_which_the_plugin_predicts_a_compaction_exist(each_version):
+    def predicted():
+        with urllib.request.urlopen(f"{each_version.endpoints[0]}/metrics") as answer:  # noqa: S310
+            return compaction.sentence("Periodic", "1h", answer.read().decode(), began + 1800, 0)
+
+    def is_later():
+        assert predicted() != before
+
+    began = time.time()
+    before = predicted()
+    assert "in about 2" in before
+    time.sleep(2)  # the metric has whole seconds
+    with KeyClient.of(each_version.endpoints[0]) as keys:
+        keys.write({b"a": b""})
+        keys.compact()
+    eventually(is_later)
 
 
 def test_a_config_map_that_was_deleted_from_a_real_api_server_comes_back(cluster, tmp_path):
