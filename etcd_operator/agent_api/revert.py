@@ -15,6 +15,9 @@ from etcd_operator.agent_api.fields import field_at
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
+ETCD = "etcd's history"
+"""The name of the source that needs no store."""
+
 _ESCAPE = re.compile(rb"\\(?:x([0-9A-Fa-f]{2})|(\\))?")
 _LONGEST_RECORD = 4 * 2**20
 _NO_TOKEN = "it is not the value of status.undo of an EtcdRevert: copy all of that value"  # noqa: S105

@@ -6,6 +6,7 @@ before the next one, and builds it with the current members and certificates.
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import GROUP
@@ -24,6 +25,7 @@ from etcd_operator.resources.client_pod import (
 from etcd_operator.resources.containers import container_resources
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import CLIENT_PORT, Identity, member_host
+from etcd_operator.resources.ownership import ACCEPT_ROLLBACK
 from etcd_operator.resources.restore_pod import IDENTITY_FILE
 from etcd_operator.resources.tuning import tuning
 
@@ -47,6 +49,7 @@ CONTAINER = "revert"
 RUNS_WITHIN = 60 * 60
 """Seconds after which Kubernetes ends the Pod."""
 
+_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ")
 _WORK = "/work"
 _LABELS = {"app.kubernetes.io/name": "etcd-revert", "app.kubernetes.io/managed-by": "etcd-operator"}
 _REQUESTS, _MEMORY_LIMIT = {"cpu": "100m", "memory": "128Mi"}, "512Mi"
@@ -76,6 +79,15 @@ def revert_job(
             "template": pod_template(spec, cluster, store, agent, arguments, labels),
         },
     }
+
+
+def last_rollback(cluster: Cluster) -> str:
+    """Return the value with which the last rollback was accepted; empty if there was none.
+
+    The annotation outlasts a lost status, and a false alarm that has replaced the record.
+    """
+    accepted = cluster.meta.annotations.get(ACCEPT_ROLLBACK, "").strip()
+    return cluster.record.accepted_rollback or (accepted if _TIME.fullmatch(accepted) else "")
 
 
 def key_arguments(spec: RevertSpec) -> list[str]:
@@ -139,8 +151,8 @@ def _sources(spec: RevertSpec, cluster: Cluster, identity: Identity, *, has_stor
         yield f"--path={identity.namespace}/{identity.name}"
         if spec.identity_secret_name is not None:
             yield f"--identity={IDENTITY_FILE}"
-        if cluster.record.rollback is not None:
-            yield f"--not-before={cluster.record.rollback.since.isoformat()}"
+        if rollback := last_rollback(cluster):
+            yield f"--not-before={rollback}"
 
 
 def _etcd(cluster: Cluster, identity: Identity) -> Iterator[str]:

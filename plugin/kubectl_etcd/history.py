@@ -7,10 +7,10 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from etcd_operator.agent_api.revert import key_bytes, key_text
+from etcd_operator.agent_api.revert import ETCD, key_bytes, key_text
 from etcd_operator.api.revert import RevertSpec
 from etcd_operator.observe import parse
-from etcd_operator.resources.revert_job import key_arguments
+from etcd_operator.resources.revert_job import key_arguments, last_rollback
 from kubectl_etcd import clusters, compaction
 from kubectl_etcd.errors import ApiError, PluginError
 from kubectl_etcd.kube import attempt
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from kubectl_etcd.kube import Json, Kube
 
 KINDS = ("created", "changed", "deleted")
-ETCD = "etcd's history"
 
 
 def keys_of(health: Health, *, prefix: str | None, key: str | None) -> RevertSpec:
@@ -39,10 +38,10 @@ def keys_of(health: Health, *, prefix: str | None, key: str | None) -> RevertSpe
     written = "".join(
         "\\x20" if each == " " and at in {0, len(written) - 1} else each for at, each in enumerate(written)
     )
-    record = parse.cluster(health.cluster).record
-    if record.cluster_id is None:
+    cluster = parse.cluster(health.cluster)
+    if cluster.record.cluster_id is None:
         raise PluginError(f"{health.name} has not started yet, so it has no keys")
-    spec = RevertSpec(health.name, record.cluster_id, record.accepted_rollback)
+    spec = RevertSpec(health.name, cluster.record.cluster_id, last_rollback(cluster))
     return replace(spec, prefix=written) if key is None else replace(spec, key=written)
 
 
@@ -109,7 +108,7 @@ def show(
         target = largest["firstRevision"] - 1
         flags = ["--to-revision", str(target), "--until-revision", str(largest["lastRevision"])]
         say()
-        say(f"To take back the largest change ({_sums(largest)}):")
+        say(f"To take back the largest change ({sums_of(largest)}):")
         say("  ", revert_command(kube, health, spec, *flags))
         if found["source"] == ETCD:
             say(compaction.time_left(kube, health, target=target, now=found["revision"]), ".")
@@ -130,7 +129,7 @@ def _changes(changes: list[Json]) -> None:
     def row(change: Json) -> list[Part]:
         first, last, total = change["firstRevision"], change["lastRevision"], sum(change[kind] for kind in KINDS)
         more = f", and {total - 1:,} more" if total > 1 else ""
-        sums = Styled(f"{_sums(change)} (!)", BAD) if change["mass"] else _sums(change)
+        sums = Styled(f"{sums_of(change)} (!)", BAD) if change["mass"] else sums_of(change)
         return [str(first) if first == last else f"{first}-{last}", sums, change["examples"][0] + more]
 
     _table(changes, [row(each) for each in changes], ["REVISION", "CHANGE", "KEYS"])
@@ -150,5 +149,6 @@ def _table(entries: list[Json], rows: list[list[Part]], header: list[str]) -> No
     table(rows, header=header)
 
 
-def _sums(change: Json) -> str:
+def sums_of(change: Json) -> str:
+    """Return a change in a few words, such as "3 deleted"."""
     return ", ".join(f"{change[kind]:,} {kind}" for kind in KINDS if change[kind])

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_operator.agent_api.errors import ErrorCode
-from etcd_operator.agent_api.revert import WRITES, Verdict
+from etcd_operator.agent_api.revert import ETCD, WRITES, Verdict
 from etcd_operator.api import API_VERSION
 from etcd_operator.api.revert import RevertPhase, RevertSpec
 from etcd_operator.controllers.revert.plan import on_hold, unavailable
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observe import parse
-from etcd_operator.resources.revert_job import key_arguments, revert_arguments
+from etcd_operator.resources.revert_job import key_arguments, last_rollback, revert_arguments
 from kubectl_etcd import backups, clusters, compaction, history
 from kubectl_etcd.clusters import name_of, namespace_of
 from kubectl_etcd.errors import NotFoundError, PluginError, nearest
@@ -23,7 +24,6 @@ from kubectl_etcd.units import count
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
-    from datetime import datetime
 
     from kubectl_etcd.health import Health
     from kubectl_etcd.kube import Json, Kube
@@ -67,23 +67,24 @@ def of_backup(kube: Kube, health: Health, wanted: str | None) -> int:
 
 
 def undoing(kube: Kube, health: Health, wanted: str | None) -> RevertSpec:
-    """Return the spec that takes an EtcdRevert back, by default the last one that has written keys."""
+    """Return the spec that takes an EtcdRevert back, by default the last one that was confirmed."""
     found = sorted(
         clusters.naming(kube, "etcdreverts", health.cluster), key=lambda it: it["metadata"]["creationTimestamp"]
     )
-    named = [each for each in found if name_of(each) == wanted or (wanted is None and "undo" in each.get("status", {}))]
+    named = [each for each in found if name_of(each) == wanted or (wanted is None and each["spec"].get("confirmed"))]
     if not named:
-        missing = "that has written keys." if wanted is None else f'"{wanted}".{nearest(wanted, map(name_of, found))}'
+        missing = "that was confirmed." if wanted is None else f'"{wanted}".{nearest(wanted, map(name_of, found))}'
         raise PluginError(f"{health.name} has no EtcdRevert {missing}")
     name, status, spec = name_of(named[-1]), named[-1].get("status", {}), RevertSpec.parse(named[-1]["spec"])
     if status.get("phase") not in {RevertPhase.COMPLETE, RevertPhase.FAILED}:
         raise PluginError(f"EtcdRevert {name} has not ended: wait for it")
     if "undo" not in status:
         raise PluginError(f"EtcdRevert {name} has recorded no write. `kubectl etcd history` shows what has changed")
-    if spec.after_rollback != parse.cluster(health.cluster).record.accepted_rollback:
+    if spec.after_rollback != last_rollback(parse.cluster(health.cluster)):
         raise PluginError(f"{health.name} was rolled back after EtcdRevert {name}, which can't be undone now")
-    if status.get("attempts", 1) > 1:
+    if status.get("attempts", 1) > 1 or status["phase"] == RevertPhase.FAILED:
         warn(f"EtcdRevert {name} was interrupted. Keys that a lost Pod wrote may stay: check `kubectl etcd history`")
+    say(f"Undoing EtcdRevert {name}.", err=True)
     keys = RevertSpec(spec.cluster_name, spec.cluster_id, spec.after_rollback, spec.prefix, spec.key)
     return replace(keys, undo=status["undo"])
 
@@ -126,7 +127,7 @@ def describe(kube: Kube, health: Health, planned: Planned, *, time: datetime | N
     where = (" in the context ", Styled(context, BOLD)) if context else ()
     say("Revert ", Styled(what, BOLD), f" of {namespace_of(health.cluster)}/{health.name}", *where, err=True)
     when = "" if time is None else f", as of {time.astimezone():%Y-%m-%d %H:%M:%S %Z}"
-    until = f"revision {plan['until']}{' (proposed)' if proposed else ''}. Later writes stay"
+    until = f"revision {plan['until']}{_proposal(plan) if proposed else ''}. Later writes stay"
     rows: list[tuple[Part, Part]] = [
         ("Back to", f"revision {plan['target']}{when}, from {plan['source']}"),
         ("Until", until),
@@ -136,12 +137,24 @@ def describe(kube: Kube, health: Health, planned: Planned, *, time: datetime | N
     if plan["gapUntil"]:
         unknown = f"deletions up to revision {plan['gapUntil']}. Keys that were deleted on purpose come back, too"
         rows.append(("Unknown", Styled(unknown, WARN)))
-    if plan["source"] == history.ETCD and writes(plan) and not history.has_stream(health):
+    if plan["source"] == ETCD and writes(plan) and not history.has_stream(health):
         rows.append(("Time left", compaction.time_left(kube, health, target=plan["target"], now=plan["revision"])))
     table(rows, indent="  ", err=True)
     _keys(plan, Verdict)
+    if later := plan.get("later"):
+        way = f"--to-revision {later['firstRevision'] - 1} --until-revision {later['lastRevision']}"
+        warn(f"a later change stays ({_described(later)}). If that is the mistake, use {way}")
     if plan["keys"][Verdict.NEWER] and not spec.undo:
         say("If the later writes are part of the mistake, raise --until-revision.", err=True)
+
+
+def _proposal(plan: Json) -> str:
+    return f" (proposed: {_described(plan['proposed'])})" if plan.get("proposed") else " (proposed)"
+
+
+def _described(change: Json) -> str:
+    time = change["time"] and datetime.fromisoformat(change["time"]).astimezone()
+    return history.sums_of(change) + (f" at {time:%Y-%m-%d %H:%M:%S %Z}" if time else "")
 
 
 def _keys(plan: Json, verdicts: Iterable[Verdict]) -> None:

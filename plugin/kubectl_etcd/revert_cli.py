@@ -84,6 +84,7 @@ def history(name: str, prefix: str | None, *, key: str | None, output: str | Non
 )
 @click.option("--dry-run", is_flag=True, help="Only show the plan. With -o yaml, print the EtcdRevert.")
 @click.option("-y", "--yes", is_flag=True, help="Don't ask for the cluster's name.")
+@click.option("--accept-gap-until", type=_REVISION, metavar="N", help="With --yes: accept unknown deletions up to N.")
 @click.option("--no-wait", is_flag=True, help="Don't follow the revert.")
 @_identity
 @options.timeout
@@ -122,6 +123,10 @@ def revert(name: str, *, output: str | None, **flags: Any) -> None:
     kube.create("etcdreverts", body, dry_run=True)  # a missing permission is reported before the question
     if not flags["yes"]:
         restore.confirm(name)
+    elif (gap := planned.plan["gapUntil"]) > (flags["accept_gap_until"] or 0):
+        raise PluginError(
+            f"--yes doesn't accept unknown deletions, so nothing was changed. Add --accept-gap-until {gap}"
+        )
     timeout = None if flags["no_wait"] else flags["timeout"]
     reverts.start(kube, health, planned, body, output, listed=flags["limit"], timeout=timeout)
 

@@ -17,12 +17,17 @@ ALL = (
         ("a revert notices a gap", "max(since, reaches) < oldest and", "False and"),
         ("a revert across a gap must be accepted", "plan.gap_until > accepted", "False"),
         ("a revert accepts no future gap", "accepted > plan.revision", "False"),
+        ("a revert spreads no member's damage", " or change != second", ""),
         ("a revert fits into the quota", "after > limit or ", ""),
     ),
     *mutations(
         f"{_AGENT}/apply.py",
-        ("a revert takes back a key that was deleted meanwhile", "planned_at < entry.deleted < entry.written", "False"),
-        ("a revert doesn't record a client's write as its own", "entry.verdict == _RACED or ", ""),
+        ("a revert takes back a key that was deleted meanwhile", "if entry.written:", "if False:"),
+        (
+            "a revert doesn't record a client's write as its own",
+            "for each in changes] == wanted",
+            "for each in changes]",
+        ),
     ),
     *mutations(
         f"{_AGENT}/live.py",
@@ -55,6 +60,6 @@ ALL = (
     *mutations(
         "resources/revert_job.py",
         ("a revert writes only once it is confirmed", "    if spec.confirmed:\n", "    if True:\n"),
-        ("a revert's Job is told of the rollback", "cluster.record.rollback is not None", "False"),
+        ("a revert's Job is told of the rollback", "if rollback := last_rollback(cluster):", "if rollback := '':"),
     ),
 )

@@ -24,6 +24,8 @@ _MIB = 1024 * 1024
 _LONG = frozenset(
     {
         "listed",
+        "proposed",
+        "later",
         "events",
         "changes",
         "largest",

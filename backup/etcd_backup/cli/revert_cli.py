@@ -5,7 +5,7 @@ from __future__ import annotations
 import signal
 from contextlib import contextmanager
 from datetime import UTC, datetime
-from itertools import dropwhile, islice, takewhile
+from itertools import dropwhile, islice
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -21,8 +21,8 @@ from etcd_backup.revert import history as histories
 from etcd_backup.revert.keys import Change, Keys
 from etcd_backup.revert.ledger import new_ledger
 from etcd_backup.revert.plan import Mistake, check_gap, check_room, make_plan
-from etcd_backup.revert.sources import ETCD, STREAM, Span, spans
-from etcd_operator.agent_api.revert import Verdict, key_bytes, key_text, undo_token, undone_revisions
+from etcd_backup.revert.sources import STREAM, Span, spans
+from etcd_operator.agent_api.revert import ETCD, Verdict, key_bytes, key_text, undo_token, undone_revisions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -118,10 +118,11 @@ def revert(console: Console, access: Access, **values: Any) -> None:
 
     keys = _keys(values)
     _check_revisions(values)
+    notes: dict[str, Any] = {}
     with _live(access, values) as live, new_ledger(values["folder"]) as ledger:
         live.newest()
         stream = _stream(live, values)
-        mistake = _mistake(live, stream, keys, values)
+        mistake = _mistake(live, stream, keys, values, notes)
         plan = make_plan(live, mistake, ledger, stream)
         check_room(live, ledger, values["quota"])
         if values["confirm"]:
@@ -141,6 +142,7 @@ def revert(console: Console, access: Access, **values: Any) -> None:
         "applied": values["confirm"],
         "keys": counts,
         "listed": listed,
+        **notes,
     }
     console.result(document, "\n".join(_lines(document)))
 
@@ -196,8 +198,8 @@ def _stream(live: Live, values: dict[str, Any]) -> Stream | None:
     return Stream(backups)
 
 
-def _mistake(live: Live, stream: Stream | None, keys: Keys, values: dict[str, Any]) -> Mistake:
-    """Return the mistake. Its proposed end is the first change after a revision, or the largest one after a time."""
+def _mistake(live: Live, stream: Stream | None, keys: Keys, values: dict[str, Any], notes: dict[str, Any]) -> Mistake:
+    """Return the mistake. If its end is proposed, `notes` gets that change and the largest later one."""
     if values["undo"] is not None:
         try:
             return Mistake.of_revert(keys, undone_revisions(values["undo"] or "-"))
@@ -209,12 +211,15 @@ def _mistake(live: Live, stream: Stream | None, keys: Keys, values: dict[str, An
             raise InputError("--to-time needs the change stream: add --store and --path")
         target = stream.revision_at(options.moment(values["to_time"]))
     if until is None:
-        oldest = live.oldest()
-        timed = stream if values["to_time"] is not None or target < oldest else None
-        known = takewhile(lambda each: each.source, _spans(timed, target, live.revision, oldest))
-        bursts = histories.bursts(_changes(live, timed, keys, known))
-        found = next(bursts, None) if values["to_time"] is None else max(bursts, key=lambda it: it.harm, default=None)
-        until = target if found is None else found.last
+        oldest, by_time = live.oldest(), values["to_time"] is not None
+        timed = stream if by_time or target < oldest else None
+        parts = _spans(timed, target, live.revision, oldest)
+        is_known = all(each.source for each in parts)
+        end, later = histories.proposal(
+            histories.bursts(_changes(live, timed, keys, parts)), by_time=by_time, is_known=is_known
+        )
+        until = target if end is None else end.last
+        notes |= {"proposed": end and end.to_json(), "later": later and later.to_json()}
     if until < target:
         raise InputError(f"--until-revision {until} is before the target, revision {target}: it is the mistake's end")
     return Mistake(keys, target, until)
@@ -246,7 +251,7 @@ def _recording(console: Console) -> Iterator[Callable[[int], None]]:
         if received:
             raise SystemExit(128 + received[0])
         received.append(number)
-        signal.alarm(2)  # etcd may not answer
+        signal.alarm(10)  # etcd may not answer
 
     before = {number: signal.signal(number, defer) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGALRM)}
     try:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+import time
+from dataclasses import dataclass, field
+from itertools import groupby
 from typing import TYPE_CHECKING
 
+from etcd_backup.errors import RefusedError
 from etcd_backup.revert.keys import Keys
 from etcd_backup.revert.live import CompactedError, TooLargeError, Write
 from etcd_operator.agent_api.revert import WRITES, Verdict
@@ -18,28 +21,27 @@ if TYPE_CHECKING:
 MOST_KEYS, MOST_BYTES = 128, 2**20
 """The size of a transaction, within etcd's default limits. A larger key is written alone."""
 
-_RACED, _UNSURE = "raced", "unsure:"
-"""Verdicts until the end: the key wasn't as expected, perhaps because of a transaction whose answer was lost."""
+CHECK_EVERY = 1.0
+"""Seconds between two looks at new deletions. Each may take etcd 100 ms."""
 
 Batch = list[tuple["Entry", Write]]
 
 
 def apply(live: Live, keys: Keys, ledger: Ledger, planned_at: int, record: Callable[[int], None]) -> None:
     """Write the keys of the ledger, and leave the result there. `record` gets the revision of each transaction."""
+    run, due = _Run(live, keys, ledger, record, planned_at), time.monotonic() + CHECK_EVERY
     if ledger.counts().keys().isdisjoint(WRITES):
         return
-    for batch in _batches(ledger):
-        _write(live, ledger, batch, record, live.failures)
-    with suppress(CompactedError):
-        for change in live.changes(keys, planned_at, live.newest(), puts=False):
-            ledger.deleted(change)
-    for entry in ledger.entries(_RACED, *(_UNSURE + verdict for verdict in WRITES)):
-        _settle(live, ledger, entry, record)
-    # No comparison notices that an absent key was written and deleted again after the plan.
-    for entry in ledger.entries(Verdict.CREATE):
-        if planned_at < entry.deleted < entry.written:
-            live.transact([Write(entry.key, None, entry.written)])
-            ledger.settle(entry.key, Verdict.NEWER)
+    try:
+        for batch in _batches(ledger):
+            run.write(batch)
+            if time.monotonic() >= due:
+                run.respect_deletions()
+                due = time.monotonic() + CHECK_EVERY
+    except SystemExit:
+        run.respect_deletions()
+        raise
+    run.respect_deletions()
 
 
 def _batches(ledger: Ledger) -> Iterator[Batch]:
@@ -57,34 +59,76 @@ def _batches(ledger: Ledger) -> Iterator[Batch]:
         yield batch
 
 
-def _write(live: Live, ledger: Ledger, batch: Batch, record: Callable[[int], None], failures: int) -> None:
-    """Write the keys of a batch that are still as planned. Halving it finds the others."""
-    try:
-        revision = live.transact([write for _, write in batch])
-    except TooLargeError:  # the cluster has lower limits
-        if len(batch) == 1:
-            raise
-        revision = None
-    if revision is not None:
-        record(revision)
-        for entry, _ in batch:
-            ledger.settle(entry.key, entry.verdict, revision)
-    elif len(batch) == 1:
-        entry = batch[0][0]
-        ledger.settle(entry.key, _RACED if live.failures == failures else _UNSURE + entry.verdict)
-    else:
-        _write(live, ledger, batch[: len(batch) // 2], record, failures)
-        _write(live, ledger, batch[len(batch) // 2 :], record, failures)
+@dataclass(slots=True)
+class _Run:
+    """Deletions are known up to the revision `checked`."""
 
+    live: Live
+    keys: Keys
+    ledger: Ledger
+    record: Callable[[int], None]
+    checked: int
+    _has_skipped: bool = field(default=False, init=False)
 
-def _settle(live: Live, ledger: Ledger, entry: Entry, record: Callable[[int], None]) -> None:
-    """Find out what has happened to a key that wasn't as expected."""
-    found = next(live.read(Keys.only(entry.key), 0), None)
-    value, revision = (None, entry.deleted) if found is None else (found.value, found.revision)
-    if value != ledger.old_value(entry.key) or (found is not None and found.lease):
-        ledger.settle(entry.key, Verdict.NEWER)
-    elif entry.verdict == _RACED or revision <= entry.last:
-        ledger.settle(entry.key, Verdict.BACK)
-    else:
-        record(revision)
-        ledger.settle(entry.key, entry.verdict.removeprefix(_UNSURE), revision)
+    def write(self, batch: Batch) -> None:
+        """Write the keys of a batch that are still as planned."""
+        if self._has_skipped:
+            batch = [each for each in batch if self._verdict(each[0].key) in WRITES]
+        if batch:
+            self._write(batch)
+
+    def respect_deletions(self) -> None:
+        """Skip or take back missing keys that a client has written and deleted again. No comparison notices that."""
+        now = self.live.newest()
+        try:
+            for change in self.live.changes(self.keys, self.checked, now, puts=False):
+                entry = self.ledger.entry(change.key)
+                if entry is not None and entry.verdict == Verdict.CREATE and not 0 < entry.written < change.revision:
+                    if entry.written:
+                        self.live.transact([Write(entry.key, None, entry.written)])
+                    self.ledger.settle(entry.key, Verdict.NEWER)
+                    self._has_skipped = True
+        except CompactedError:
+            raise RefusedError(
+                f"etcd has compacted its history during the revert, so deletions after revision {self.checked} are "
+                "unknown: check the keys that were created since"
+            ) from None
+        self.checked = now
+
+    def _verdict(self, key: bytes) -> str | None:
+        entry = self.ledger.entry(key)
+        return None if entry is None else entry.verdict
+
+    def _write(self, batch: Batch) -> None:
+        """Halving a batch that fails finds the keys that have changed."""
+        failures, before = self.live.failures, self.live.revision
+        try:
+            revision = self.live.transact([write for _, write in batch])
+        except TooLargeError:  # the cluster has lower limits
+            if len(batch) == 1:
+                raise
+            revision = None
+        if revision is None and self.live.failures != failures:
+            revision = self._lost_transaction(batch, before)
+        if revision is not None:
+            for entry, _ in batch:
+                self.ledger.settle(entry.key, entry.verdict, revision)
+            self.record(revision)
+        elif len(batch) == 1:
+            entry, write = batch[0]
+            found = next(self.live.read(Keys.only(entry.key), 0), None)
+            is_back = write.value is None if found is None else (found.value, found.lease) == (write.value, 0)
+            self.ledger.settle(entry.key, Verdict.BACK if is_back else Verdict.NEWER)
+        else:
+            self._write(batch[: len(batch) // 2])
+            self._write(batch[len(batch) // 2 :])
+
+    def _lost_transaction(self, batch: Batch, before: int) -> int | None:
+        """Return the revision with exactly the writes of a batch, whose answer was lost; None if there is none."""
+        wanted = [(write.key, write.value, 0) for _, write in batch]
+        for revision, changes in groupby(
+            self.live.changes(self.keys, before, self.live.newest()), lambda it: it.revision
+        ):
+            if [(each.key, each.value, each.lease) for each in changes] == wanted:
+                return revision
+        return None

@@ -8,6 +8,7 @@ from datetime import timedelta
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
+from etcd_backup.errors import InputError
 from etcd_operator.agent_api.revert import key_text
 
 if TYPE_CHECKING:
@@ -92,6 +93,28 @@ def _revisions(changes: Iterable[Change]) -> Iterator[Burst]:
                 burst.examples.append(change.key)
         burst.in_bulk = burst.counts.total() >= MANY
         yield burst
+
+
+def proposal(later: Iterable[Burst], *, by_time: bool, is_known: bool) -> tuple[Burst | None, Burst | None]:
+    """Return the change that seems to be the mistake, and the largest mass change after it, from those after a target.
+
+    It is the first one, because proposing too little loses nothing. After a time, it must have replaced or deleted a
+    value. Unless all changes after the target are known, there is none: then only missing keys are created.
+    Raises InputError if that would leave deletions out.
+    """
+    end, largest = None, None
+    for burst in later:
+        if not is_known and burst.counts[DELETED]:
+            raise InputError(
+                f"some changes after the target are compacted, and keys were deleted at revision {burst.first}. "
+                f"If that is the mistake, use --to-revision {burst.first - 1}. Otherwise name the end of the mistake "
+                "with --until-revision: the target's own revision only creates keys that went missing before"
+            )
+        if is_known and end is None:
+            end = burst if burst.harm[0] or not by_time else None
+        elif burst.harm[0] >= MANY and (largest is None or burst.harm > largest.harm):
+            largest = burst
+    return end, largest
 
 
 def summary(changes: Iterable[Change], limit: int) -> dict[str, Any]:

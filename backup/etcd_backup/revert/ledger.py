@@ -52,7 +52,6 @@ class Entry(NamedTuple):
     last: int
     expected: int
     written: int
-    deleted: int
 
 
 class Ledger:
@@ -110,12 +109,19 @@ class Ledger:
 
     def entries(self, *verdicts: str) -> Iterator[Entry]:
         """Yield the keys of the plan that have one of these verdicts, in order. They may be settled meanwhile."""
-        query = f"""SELECT key, verdict, last, expected, written, deleted FROM verdicts JOIN keys USING (key)
+        query = f"""SELECT key, verdict, last, expected, written FROM verdicts
             WHERE key > ? AND verdict IN ({",".join("?" * len(verdicts))}) ORDER BY key LIMIT {_PAGE}"""  # noqa: S608
         after = b""
         while rows := self._db.execute(query, (after, *map(str, verdicts))).fetchall():
             yield from map(Entry._make, rows)
             after = rows[-1][0]
+
+    def entry(self, key: bytes) -> Entry | None:
+        """Return one key of the plan; None if it isn't in the plan."""
+        row = self._db.execute(
+            "SELECT key, verdict, last, expected, written FROM verdicts WHERE key = ?", (key,)
+        ).fetchone()
+        return None if row is None else Entry._make(row)
 
     def old_value(self, key: bytes) -> bytes | None:
         """Return the value at the target; None if the key didn't exist."""

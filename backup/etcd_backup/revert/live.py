@@ -7,6 +7,7 @@ import time
 from bisect import bisect_left
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import grpc
@@ -70,6 +71,7 @@ class Live(AbstractContextManager["Live"]):
         self.statuses: list[rpc_pb2.StatusResponse] = []
         self._access, self._open = access, ExitStack()
         self._connection: Connection | None = None
+        self._voters: list[str] = []
 
     def __exit__(self, *_: object) -> None:
         self._open.close()
@@ -90,6 +92,12 @@ class Live(AbstractContextManager["Live"]):
         except CompactedError:
             return False
         return True
+
+    def other_voters(self) -> Live | None:
+        """Return the same history through the other voters that answer; None if there is none. Close it afterwards."""
+        used = self._connected().endpoint
+        others = tuple(each for each in self._voters if each != used)
+        return Live(replace(self._access, endpoints=others), self.cluster_id) if others else None
 
     def read(self, keys: Keys, revision: int, *, values: bool = True) -> Iterator[Change]:
         """Yield the last write of each key that exists at `revision`, or now if that is 0."""
@@ -188,7 +196,7 @@ class Live(AbstractContextManager["Live"]):
                 causes = "; ".join(each for each in answers.values() if isinstance(each, str))
                 raise EtcdError(f"no member of etcd has a leader{causes and f': {causes}'}")
             voters.sort(key=lambda each: said[each].leader == said[each].header.member_id)
-            endpoint = voters[self.failures % len(voters)]
+            self._voters, endpoint = voters, voters[self.failures % len(voters)]
             self._connection = self._open.enter_context(connected(self._access, endpoint, largest_message=-1))
             # No write may be the first request: it would be made before its answer shows the history.
             first = rpc_pb2.RangeRequest(key=b"\0", count_only=True)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from dataclasses import dataclass
+from itertools import zip_longest
 from typing import TYPE_CHECKING, Self
 
 from etcd_backup.errors import InputError, NotFoundError, RefusedError
-from etcd_backup.revert.sources import ETCD
 from etcd_operator.agent_api.errors import ErrorCode
-from etcd_operator.agent_api.revert import WRITES, Verdict
+from etcd_operator.agent_api.revert import ETCD, WRITES, Verdict
 
 if TYPE_CHECKING:
     from etcd_backup.revert.keys import Keys
@@ -79,8 +80,7 @@ def make_plan(live: Live, mistake: Mistake, ledger: Ledger, archive: Archive | N
         raise InputError(f"revision {last} doesn't exist yet: the cluster is at revision {now}")
     if mistake.target >= oldest:
         source, reaches = ETCD, now
-        for change in live.read(keys, mistake.target):
-            ledger.at_target(change)
+        _read_target(live, mistake, ledger)
     elif archive is None:
         cause = f"etcd has compacted revision {mistake.target}, and its history begins at {oldest}"
         raise NotFoundError(cause, "name the backups with --store and --path", ErrorCode.COMPACTED)
@@ -102,6 +102,25 @@ def make_plan(live: Live, mistake: Mistake, ledger: Ledger, archive: Archive | N
             ledger.plan(key, verdict)
     has_gap = max(since, reaches) < oldest and Verdict.CREATE in ledger.counts()
     return Plan(source, now, oldest, oldest if has_gap else 0)
+
+
+def _read_target(live: Live, mistake: Mistake, ledger: Ledger) -> None:
+    """Read the old values from two members. A damaged value of one member would be written to all of them."""
+    others = live.other_voters()
+    with others or nullcontext():
+        first = live.read(mistake.keys, mistake.target)
+        pairs = (
+            ((each, each) for each in first)
+            if others is None
+            else zip_longest(first, others.read(mistake.keys, mistake.target))
+        )
+        for change, second in pairs:
+            if change is None or change != second:
+                raise RefusedError(
+                    f"two members have different data at revision {mistake.target}, so one is damaged: repair the "
+                    "cluster first"
+                )
+            ledger.at_target(change)
 
 
 def _replay(past: Past, mistake: Mistake, ledger: Ledger, oldest: int) -> None:

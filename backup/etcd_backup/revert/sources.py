@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
+from etcd_operator.agent_api.revert import ETCD
+
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from etcd_backup.revert.keys import Change, Keys
 
-ETCD, STREAM = "etcd's history", "the change stream"
-"""Names of sources. A backup is named by its path."""
+STREAM = "the change stream"
+"""The name of that source. A backup is named by its path."""
 
 
 class Past(NamedTuple):

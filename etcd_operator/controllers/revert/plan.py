@@ -7,14 +7,15 @@ from datetime import timedelta
 from math import inf
 from typing import TYPE_CHECKING
 
-from etcd_operator.agent_api.revert import WRITES, Verdict, key_bytes
+from etcd_operator.agent_api.revert import ETCD, WRITES, Verdict, key_bytes
 from etcd_operator.api.conditions import ConditionType
 from etcd_operator.api.revert import RevertPhase, RevertSpec
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.plan.holds import Operation, forbidding, recorded_emergencies
 from etcd_operator.plan.model import Create, Delete
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.revert_job import revert_job
+from etcd_operator.resources.revert_job import last_rollback, revert_job
+from etcd_operator.resources.tuning import tuning
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -154,6 +155,8 @@ def _running(observed: RevertObservation) -> RevertPhase:
 def _failed(observed: RevertObservation, why: str) -> RevertPlan:
     if observed.written or "undo" in observed.status:
         why += ". Some keys were already written"
+    elif observed.attempts > (observed.job is not None and observed.job.exit_code in FINAL_CODES):
+        why += ". An interrupted attempt may have written keys"
     return RevertPlan(RevertPhase.FAILED, why)
 
 
@@ -166,6 +169,12 @@ def _result(observed: RevertObservation, job: RevertJob, report: RevertReport) -
         message += ". To apply this plan, set confirmed to true"
         if report.gap_until > (observed.spec.accept_gap_until or 0):
             message += f", and acceptGapUntil to {report.gap_until}: deletions up to that revision are unknown"
+        if report.source == ETCD and observed.cluster is not None:
+            kept = tuning(observed.cluster.spec)
+            unit = " revisions" if kept.compaction_mode == "Revision" else ""
+            message += f". etcd may compact the old values {kept.compaction_retention}{unit} after the mistake"
+    if done and observed.attempts > 1:
+        message += ". An undo may miss the keys of interrupted attempts"
     return RevertPlan(RevertPhase.COMPLETE if done else RevertPhase.PLANNED, message, end, report=report)
 
 
@@ -194,7 +203,7 @@ def _outdated(observed: RevertObservation) -> str:
             f"clusterID is {hex_id(spec.cluster_id)}, but {spec.cluster_name} has {hex_id(cluster.record.cluster_id)}. "
             "Revisions from before a restore, or from another cluster, can't be reverted"
         )
-    if (rollback := cluster.record.accepted_rollback) != spec.after_rollback:
+    if (rollback := last_rollback(cluster)) != spec.after_rollback:
         way = f'set afterRollback to "{rollback}"' if rollback else "remove afterRollback"
         return (
             f"afterRollback doesn't name the last rollback of {spec.cluster_name}, so the revisions may refer to "

@@ -283,7 +283,7 @@ def test_the_change_stream_has_times_and_all_deletions(cluster, location, tmp_pa
         rows = [(each["firstRevision"], bool(each["time"])) for each in history["changes"]]
         assert rows == [(target + 1, True), (until, True), (until + 1, True), (until + 2, True), (last, False)]
         plan = run("revert", "--prefix=/app/", f"--to-time={then}")
-        assert (plan["target"], plan["until"], plan["gapUntil"]) == (target, until, 0)
+        assert (plan["target"], plan["until"], plan["later"]["lastRevision"]) == (target, target + 1, until)
         assert run(*between(until - 1, until)[:3])["until"] == until
         done = run(*between(target, until), "--confirm")
         assert (done["source"], counted(done)) == ("the change stream", {"create": 18, "skippedNewer": 2})

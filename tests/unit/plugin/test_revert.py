@@ -20,7 +20,7 @@ def rolled_back(**more):
 
 
 def a_revert(name, **status):
-    spec = {"clusterName": "orders", "clusterID": CLUSTER_ID, "prefix": "/a/", "target": {"revision": 1}}
+    spec = {"clusterName": "orders", "clusterID": CLUSTER_ID, "prefix": "/a/", "confirmed": True}
     return {
         "metadata": {"name": name, "creationTimestamp": name},
         "spec": spec,
@@ -66,14 +66,14 @@ def test_an_emergency_is_refused_and_an_accepted_rollback_is_named():
         revert.of_backup(FakeKube(etcdbackups=[a_backup("before", "02:00")]), accepted, None)
 
 
-def test_undo_takes_the_last_revert_that_has_written_keys():
+def test_undo_takes_the_last_revert_and_never_an_older_one_in_its_place():
     kube = FakeKube(etcdreverts=[a_revert("1", undo="first"), a_revert("2", undo="second"), a_revert("3")])
-    spec = revert.undoing(kube, a_health(), None)
+    spec = revert.undoing(kube, a_health(), "2")
     assert (spec.undo, spec.prefix, spec.target) == ("second", "/a/", None)
     with pytest.raises(PluginError, match="recorded no write"):
-        revert.undoing(kube, a_health(), "3")
+        revert.undoing(kube, a_health(), None)
     with pytest.raises(PluginError, match="was rolled back"):
-        revert.undoing(kube, rolled_back(acceptedAt=ROLLBACK["since"]), None)
+        revert.undoing(kube, rolled_back(acceptedAt=ROLLBACK["since"]), "2")
 
 
 @pytest.mark.parametrize(

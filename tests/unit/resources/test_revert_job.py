@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.revert import RevertSpec
+from etcd_operator.api.times import timestamp
 from etcd_operator.record import Rollback
 from etcd_operator.resources.client_pod import BACKUP_OF
 from etcd_operator.resources.revert_job import revert_job
@@ -34,4 +35,4 @@ def test_the_pod_is_admitted_like_a_backup_but_the_job_holds_up_no_backup():
 def test_after_a_rollback_only_newer_backups_count():
     observed = with_record(STABLE, rollback=Rollback(9, "orders-bbbbb", 5, NOW, accepted_at=NOW))
     store = StoreSpec.parse({"s3": {"bucket": "backups"}})
-    assert f"--not-before={NOW.isoformat()}" in arguments(observed=observed, store=store)
+    assert f"--not-before={timestamp(NOW)}" in arguments(observed=observed, store=store)

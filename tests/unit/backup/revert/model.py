@@ -17,7 +17,7 @@ class Model:
 
     def __init__(self):
         self.log, self.revision, self.compacted, self.failures, self.statuses = [], 1, 1, 0, []
-        self.before_transaction, self.loses_answer = None, False
+        self.before_transaction, self.loses_answer, self.other = None, False, None
 
     def write(self, lease=0, **values):
         """Write keys below /app/ in one revision, and return it. None deletes a key."""
@@ -47,6 +47,16 @@ class Model:
     def oldest(self):
         """See `Live`."""
         return self.compacted
+
+    def other_voters(self):
+        """See `Live`."""
+        return self.other
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        pass
 
     def read(self, keys, revision, *, values=True):  # noqa: ARG002
         """See `Live`."""

@@ -1,8 +1,14 @@
 """What happens between the plan of a revert and its end."""
 
 import sqlite3
+import sys
 
-from tests.unit.backup.revert.model import Model, revert
+import pytest
+
+from etcd_backup.errors import RefusedError
+from etcd_backup.revert import apply
+from etcd_backup.revert.plan import Mistake
+from tests.unit.backup.revert.model import APP, Model, planned, revert
 
 
 def test_what_clients_write_after_the_plan_stays():
@@ -46,3 +52,31 @@ def test_no_query_needs_a_temporary_file(monkeypatch):
     revert(etcd, etcd.write(a=b"1"), etcd.write(a=None))
     assert "OpenRead" in plans
     assert plans.isdisjoint({"SorterOpen", "OpenAutoindex"})
+
+
+def test_a_clients_transaction_during_a_timeout_is_not_recorded():
+    etcd = Model()
+    target, until = etcd.write(a=b"1"), etcd.write(a=None)
+    etcd.before_transaction = lambda: (etcd.write(a=b"1", other=b"3"), setattr(etcd, "failures", 1))
+    assert revert(etcd, target, until) == ({"alreadyBack": 1}, set())
+
+
+def test_a_key_that_is_deleted_during_a_long_revert_is_never_written(monkeypatch):
+    monkeypatch.setattr(apply, "CHECK_EVERY", 0)
+    etcd, good = Model(), {f"{number:03}": b"1" for number in range(200)}
+    target, until = etcd.write(**good), etcd.write(**dict.fromkeys(good))
+    etcd.before_transaction = lambda: (etcd.write(**{"199": b"3"}), etcd.write(**{"199": None}))
+    assert revert(etcd, target, until)[0] == {"create": 199, "skippedNewer": 1}
+    assert [each.value for each in etcd.log if each.key == b"/app/199"] == [b"1", None, b"3", None]
+
+
+def test_a_signal_waits_for_the_check_of_deletions_and_a_compaction_fails_it():
+    etcd = Model()
+    mistake = Mistake(APP, etcd.write(a=b"1"), etcd.write(a=None))
+    etcd.before_transaction = lambda: (etcd.write(a=b"3"), etcd.write(a=None))
+    with planned(etcd, mistake) as (plan, ledger), pytest.raises(SystemExit):
+        apply.apply(etcd, APP, ledger, plan.revision, sys.exit)
+    assert etcd.values() == {}
+    etcd.before_transaction = lambda: setattr(etcd, "compacted", etcd.write(other=b""))
+    with pytest.raises(RefusedError, match="compacted its history during"):
+        revert(etcd, etcd.write(b=b"1"), etcd.write(b=None))

@@ -4,7 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from etcd_backup.revert.history import events, summary
+from etcd_backup.errors import InputError
+from etcd_backup.revert.history import bursts, events, proposal, summary
 from etcd_backup.revert.keys import Keys
 from etcd_backup.revert.sources import ETCD, STREAM, spans
 from etcd_operator.agent_api.revert import key_bytes, key_text, undo_token, undone_revisions
@@ -67,3 +68,13 @@ def test_the_stream_is_preferred_and_etcd_fills_in_what_it_still_has():
         (90, 100, ETCD),
     ]
     assert spans(60, 70, oldest=45, streamed=[(10, 20), (50, 90)]) == [(60, 70, STREAM)]
+
+
+def test_the_first_harmful_change_is_proposed_and_a_larger_later_one_is_only_named():
+    etcd, names = Model(), [f"key{number}" for number in range(20)]
+    created, mistake = etcd.write(**dict.fromkeys(names, b"1")), etcd.write(key0=None)
+    deployment = etcd.write(**dict.fromkeys(names, b"2"))
+    assert [each.last for each in proposal(bursts(etcd.log), by_time=True, is_known=True)] == [mistake, deployment]
+    assert proposal(bursts(etcd.log), by_time=False, is_known=True)[0].last == created
+    with pytest.raises(InputError, match=f"use --to-revision {mistake - 1}"):
+        proposal(bursts(etcd.log), by_time=False, is_known=False)

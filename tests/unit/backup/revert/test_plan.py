@@ -97,3 +97,12 @@ def test_the_old_values_must_fit_into_the_quota_of_each_member(status, fits):
         else:
             with pytest.raises(RefusedError, match="raise the quota"):
                 check_room(etcd, ledger, 10 * MIB)
+
+
+@pytest.mark.parametrize("damaged", [{"a": b"damaged"}, {"a": b"1", "b": b"1"}])
+def test_old_values_that_another_member_lacks_are_not_written(damaged):
+    etcd = Model()
+    etcd.other = Model()
+    etcd.other.write(a=b"1")
+    with pytest.raises(RefusedError, match="one is damaged"):
+        revert(etcd, etcd.write(**damaged), etcd.write(a=None))

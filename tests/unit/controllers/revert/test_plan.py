@@ -14,6 +14,7 @@ from etcd_operator.controllers.revert.status import build_revert_status
 from etcd_operator.plan.model import Create, Delete
 from etcd_operator.record import Rollback
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import ACCEPT_ROLLBACK
 from tests.builders import (
     CLUSTER_ID,
     NOW,
@@ -47,6 +48,7 @@ def test_a_plan_stays_until_it_is_confirmed_and_is_never_taken_for_the_result():
     unconfirmed, job = replace(SPEC, confirmed=False), replace(JOB, attempt=0, ended=NOW, exit_code=0, report=REPORT)
     planned = status(spec=unconfirmed, job=job)
     assert (planned["phase"], planned["keys"]["create"]) == ("Planned", 1200)
+    assert planned["message"].endswith("etcd may compact the old values 1h after the mistake")
     assert status(spec=unconfirmed, status=planned) == planned
     assert plan(spec=unconfirmed, status=planned).steps == ()
     assert (plan(status=planned, job=job).phase, len(plan(status=planned, job=job).stop)) == ("Reverting", 1)
@@ -100,7 +102,11 @@ def test_attempts_are_repeated_and_their_transactions_add_up():
     assert len(plan(job=failed, at=NOW + timedelta(minutes=1)).steps) == 1
     saved = status(job=failed, written=frozenset({9}))
     done = status(status=saved, job=replace(JOB, attempt=2, ended=NOW, report=REPORT), written=frozenset({12}))
-    assert (done["phase"], done["attempts"], done["message"]) == ("Complete", 2, "Keys: 1,200 created")
+    assert (done["phase"], done["attempts"], done["message"]) == (
+        "Complete",
+        2,
+        "Keys: 1,200 created. An undo may miss the keys of interrupted attempts",
+    )
     assert undone_revisions(done["undo"]) == {9, 12}
     assert plan(status=done).steps == ()
 
@@ -116,3 +122,10 @@ def test_a_job_on_a_lost_node_has_ended_without_a_result():
     job = object_json(Kind.JOB, JOB.meta, status={"conditions": [{"type": "FailureTarget", "status": "True"}]})
     job["metadata"]["creationTimestamp"] = timestamp(NOW)
     assert (parse_job(job, []).ended, parse_job(job, []).report) == (NOW, None)
+
+
+def test_a_rollback_that_the_status_has_forgotten_still_counts():
+    meta = replace(STABLE.cluster.meta, annotations={ACCEPT_ROLLBACK: timestamp(NOW)})
+    found = plan(cluster=replace(STABLE.cluster, meta=meta), status={"attempts": 1})
+    assert (found.phase, found.steps) == ("Failed", ())
+    assert found.message.endswith("An interrupted attempt may have written keys")
