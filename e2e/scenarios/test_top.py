@@ -1,5 +1,6 @@
 """`kubectl etcd top` names real causes of slowness. All load goes to the scenario's own members."""
 
+import json
 import threading
 import time
 from contextlib import contextmanager, suppress
@@ -58,7 +59,7 @@ def _load(orders, action, *, most, pause=0.0, clients=1):
 
 
 def _first_cause(found):
-    assert found["causes"], found
+    assert found["causes"], json.dumps(found)
     return found["causes"][0]
 
 
@@ -97,9 +98,11 @@ def test_huge_range_reads_are_named(shared):
 
 
 def test_a_cpu_limit_is_named(orders):
-    orders.apply(replicas=1, resources=SMALL | {"limits": {"cpu": "50m"}}).becomes_healthy()
+    orders.apply(
+        replicas=1, resources={"requests": SMALL["requests"] | {"cpu": "50m"}, "limits": {"cpu": "50m"}}
+    ).becomes_healthy()
     with _client(orders) as client:
-        client.write({b"/small/%d" % number: VALUE for number in range(500)})
+        client.write({b"/small/%d" % number: VALUE for number in range(2000)})
     with _load(orders, lambda client: client.read(b"/small/"), most=3000, pause=0.01, clients=3) as plugin:
         cause = _first_cause(plugin.json("top", "orders"))
     assert (cause["cause"], cause["members"]) == ("CPUThrottling", list(orders.members())), cause

@@ -26,13 +26,15 @@ class Sample(NamedTuple):
     """A member's metrics at the start and at the end of `seconds`, by name and then by labels.
 
     `quorum_wait` is how many seconds its fastest linearizable read took longer than its fastest local one, which is
-    the time for the round trips to a quorum. It is None without enough reads.
+    the time for the round trips to a quorum. It is None without enough reads. `slowest_answer` is the time that
+    the metrics took to arrive, by which `seconds` is uncertain.
     """
 
     first: Mapping[str, Mapping[str, float]]
     last: Mapping[str, Mapping[str, float]]
     seconds: float
     quorum_wait: float | None = None
+    slowest_answer: float = 0
 
     def has(self, name: str) -> bool:
         """Return whether the member reports this metric."""
@@ -82,20 +84,24 @@ class _Member(NamedTuple):
 
     def sample(self) -> Sample:
         """Raises ApiError if the member doesn't answer, or has restarted."""
-        first, began = self._metrics()
-        wait = self._quorum_wait(until=began + self.seconds)
-        time.sleep(max(began + self.seconds - time.monotonic(), 0))
-        last, ended = self._metrics()
-        found = Sample(first, last, ended - began, wait)
+        first, began, first_took = self._metrics()
+        until = time.monotonic() + self.seconds
+        wait = self._quorum_wait(until=until)
+        time.sleep(max(until - time.monotonic(), 0))
+        last, ended, last_took = self._metrics()
+        found = Sample(first, last, ended - began, wait, max(first_took, last_took))
         if abs(found.increase("process_start_time_seconds")) > 1 or found.increase("process_cpu_seconds_total") < 0:
             raise ApiError("it restarted during the sample")
         return found
 
-    def _metrics(self) -> tuple[dict[str, dict[str, float]], float]:
+    def _metrics(self) -> tuple[dict[str, dict[str, float]], float, float]:
+        """Return the metrics, the middle of the request as the time at which they were read, and its duration."""
+        began = time.monotonic()
         found = parse(self.kube.ask_pod(self.namespace, self.name, METRICS_PORT, "/metrics", within=WITHIN))
         if "etcd_server_version" not in found:
             raise ApiError("its metrics port doesn't report a running etcd")
-        return found, time.monotonic()
+        took = time.monotonic() - began
+        return found, began + took / 2, took
 
     def _quorum_wait(self, *, until: float) -> float | None:
         """The way through the API server only ever adds time, so the fastest of several reads is the most exact."""

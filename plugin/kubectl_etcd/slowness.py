@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 THROTTLED_AT = 0.7
 """The share of its CPU limit from which a member counts as throttled. The limit applies to each 100 ms."""
 
+LATE_ANSWER = 2
+"""Seconds for the metrics from which the use of CPU is too uncertain to rule throttling out."""
+
 FLOOD_KEYS, FLOOD_BYTES = 1000, 5 * 2**20
 """Writes per second."""
 
@@ -120,7 +123,8 @@ def _throttled(seen: Evidence, member: str) -> str | Unchecked | None:
         return Unchecked("the CPU limit in the Pod couldn't be read")
     used = sample.increase(CPU) / sample.seconds
     if not limit or used < THROTTLED_AT * limit:
-        return None
+        late = f"the metrics took {sample.slowest_answer:.0f}s, so the member, its node or the API server is overloaded"
+        return Unchecked(late) if limit and sample.slowest_answer >= LATE_ANSWER else None
     return f"{member} used {used * 1000:.0f}m CPU, {used / limit:.0%} of its limit of {limit * 1000:.0f}m"
 
 

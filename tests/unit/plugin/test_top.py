@@ -65,6 +65,12 @@ def test_a_member_near_its_cpu_limit_comes_before_the_symptoms():
     assert "CPUThrottling" not in causes(taken, NO_LIMIT | {"b": used * 2})
 
 
+def test_throttling_is_not_ruled_out_if_a_member_with_a_limit_answers_late():
+    taken = recorded("healthy")
+    taken["b"] = taken["b"]._replace(slowest_answer=8)
+    assert gaps(taken, NO_LIMIT | {"b": 4})["CPUThrottling"].startswith("b: the metrics took 8s")
+
+
 def test_a_member_lags_if_it_has_a_backlog_or_is_a_whole_sample_behind():
     applied, committed = (f"etcd_server_proposals_{stage}_total" for stage in ("applied", "committed"))
     taken = recorded("healthy")
