@@ -37,8 +37,8 @@ def time_left(kube: Kube, health: Health, *, target: int, now: int) -> str:
 def sentence(mode: str, retention: str, metrics: str, clock: float, age: int) -> str:
     """Return how long a revision stays that is `age` revisions old. `metrics` are the leader's, and may be empty."""
     if mode == "Revision":
-        left = int(retention) - age
-        when = f"after {count(left, 'more write')}" if left > 0 else "within 5 minutes"
+        writes = int(retention) - age
+        when = f"after {count(writes, 'more write')}" if writes > 0 else "within 5 minutes"
         return f"etcd keeps {count(int(retention), 'revision')}, so it may compact the old values {when}"
     kept = sum(float(number) * _SECONDS[unit] for number, unit in re.findall(r"([0-9]+)([hms])", retention))
     started, last = (

@@ -130,5 +130,5 @@ class _Run:
             self.live.changes(self.keys, before, self.live.newest()), lambda it: it.revision
         ):
             if [(each.key, each.value, each.lease) for each in changes] == wanted:
-                return revision
+                return int(revision)
         return None

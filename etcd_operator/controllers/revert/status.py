@@ -33,7 +33,7 @@ def build_revert_status(observed: RevertObservation, plan: RevertPlan, blocked: 
         "message": message,
         "observedGeneration": observed.generation,
     }
-    before = next((each for each in old.get("conditions", ()) if each["status"] == complete["status"]), {})
+    before: Json = next((each for each in old.get("conditions", ()) if each["status"] == complete["status"]), {})
     status = {
         "phase": str(phase),
         "message": message,
