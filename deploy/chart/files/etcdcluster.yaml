@@ -1241,7 +1241,9 @@ spec:
                       type: object
                       x-kubernetes-validations:
                         - rule: has(self.storeName) || has(self.target)
-                          message: "storeName: Required value"
+                          fieldPath: .storeName
+                          reason: FieldValueRequired
+                          message: set it here, or in target
                         - rule: '!has(self.target) || !has(self.storeName) && !has(self.path)'
                           message: with a target, move storeName and path into the target
                       properties:

@@ -84,9 +84,13 @@ spec:
                   type: object
                   x-kubernetes-validations:
                     - rule: has(self.target) || has(self.storeName)
-                      message: "storeName: Required value"
+                      fieldPath: .storeName
+                      reason: FieldValueRequired
+                      message: set it here, or in target
                     - rule: has(self.target) || has(self.path)
-                      message: "path: Required value"
+                      fieldPath: .path
+                      reason: FieldValueRequired
+                      message: set it here, or in target
                     - rule: '!has(self.target) || !has(self.storeName) && !has(self.path)'
                       message: with a target, move storeName and path into the target
                   properties:
