@@ -346,6 +346,17 @@ def learner_runs(cluster):
     return False
 
 
+@action()
+def member_leaves(cluster):
+    """The operator reconciles until a removed member awaits its cleanup, if one is about to leave."""
+    world = cluster.world
+    for _ in range(30 if len(world.members) > world.replicas > 0 else 0):
+        world.tick()
+        if world.record.pending_cleanup:
+            return True
+    return False
+
+
 @action(weight=4)
 def settle(cluster):
     """Nothing happens from outside until the operator has done what it can at once."""

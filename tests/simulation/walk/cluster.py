@@ -21,6 +21,7 @@ from tests.simulation import invariants, lockouts, own_certificates, restore_req
 from tests.simulation.invariants import is_ready, require
 from tests.simulation.prepare import prepare_process
 from tests.simulation.restore_pods import restores as is_of_restore
+from tests.simulation.reverts import Reverts
 from tests.simulation.scenario import Scenario, nothing, spec
 from tests.simulation.walk import reasons, requests, truthful, user
 from tests.simulation.walk.actions import ACTIONS
@@ -63,6 +64,7 @@ class Cluster:
     world: World
     witness: Witness = field(default_factory=Witness)
     done: set[str] = field(default_factory=set)
+    reverts: Reverts = field(default_factory=Reverts)
     deleted_spec: dict | None = None
     _number: int = 0
     _certificates: tuple = ()
@@ -165,6 +167,7 @@ class Cluster:
             require(self.world, False, f"L3: following the status leads nowhere: {sorted(self.reasons)}")
         if not self.blockers:
             truthful.is_as_specified(self.world)
+            self.reverts.check_end(self.world, self.tick)
 
     def _calm_down(self, last):
         """Tick until nothing changes."""
@@ -210,6 +213,7 @@ class Cluster:
 
     def _always(self, world):
         self.witness.follow(world)
+        self.reverts.follow(world)
         running = [
             (one.pod, one.peer_trust, one.client_trust, world.etcd.files[one.pod])
             for one in world.etcd.processes.values()

@@ -71,6 +71,7 @@ PROCESSES = (
     ({}, [("replace member", 0)], 20),
     ({}, [("damage", "leader"), ("replace member", 1)], 20),
     ({"replicas": 3}, [*_CROWDED, ("hours", 2), ("rebalance", True)], 20),
+    ({"replicas": 3}, [("replicas", 1), ("member leaves",), ("hours", 2), ("wait", 2)], 3),
     ({}, [("replicas", 0), ("settle",)], 1),
     ({}, [("allow expansion",), ("volume size", "16Gi")], 10),
     ({}, [("node off", 0), ("settle",)], 1),
@@ -84,6 +85,8 @@ PROCESSES = (
     ({}, [*_OLD_COPIES, ("slow", 1), ("write", 3), ("put one back", 2)], 3),
     ({"replicas": 3}, [*_OLD_COPIES, *_BEST_IS_OFF, ("settle",), ("restore", "printed")], 8),
     ({}, [("delete cluster", "foreground"), ("settle",), ("create cluster",)], 3),
+    ({}, [("revert", "confirmed"), ("wait", 1), ("reverts", "pod killed")], 3),
+    ({}, [("revert", "planned"), ("restore", "backup"), ("settle",), ("reverts", "confirmed")], 3),
     ({"ready": False}, [], 10),
     ({"ready": False, "from_backup": True, "version": "3.6"}, [], 18),
 )

@@ -288,6 +288,21 @@ def restore(cluster, source):
     return apply_restore(cluster, {"clusterID": own} | found)
 
 
+@action("confirmed", "confirmed", "planned", weight=2)
+def revert(cluster, how):
+    """Apply an EtcdRevert."""
+    if "clusterID" not in cluster.world.status:
+        return False
+    cluster.reverts.apply(cluster.world, confirmed=how == "confirmed")
+    return True
+
+
+@action("confirmed", "deleted", "applied again", "status lost", "job deleted", "pod deleted", "pod killed")
+def reverts(cluster, what):
+    """Let something happen to the EtcdReverts."""
+    return cluster.reverts.meddle(what)
+
+
 def _change_restores(cluster, part):
     found = [body for body in truth.open_restores(cluster.world) if merged(body["spec"], part) != body["spec"]]
     for body in found:
