@@ -126,7 +126,9 @@ class LastKnownState:
         """
         record, saved = cluster.record, cluster.status.get("lastKnownRevision")
         known = [self._known(cluster)]
-        if saved is not None:
+        # It has no cluster ID. Right after a restore, it may still be that of the replaced cluster.
+        replaced = max((each.last_revision for each in record.former_clusters), default=0)
+        if saved is not None and (saved["member"] in record.all_members or saved["revision"] > replaced):
             at = datetime.fromisoformat(saved["at"])
             known.append(
                 KnownRevision(saved["member"], saved["revision"], at, record.cluster_id, record.accepted_rollback)

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from etcd_operator.api.times import timestamp
-from etcd_operator.record import Rollback
+from etcd_operator.record import Replaced, Rollback
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
 from tests.builders import IDENTITY, MEMBERS, NOW, Stage, an_observation, reporting, with_record, with_status
 
@@ -39,6 +39,12 @@ def test_it_reaches_the_next_leader():
 def test_the_status_has_it_if_the_lease_is_gone():
     saved = {"lastKnownRevision": {"revision": 100, "member": C, "at": timestamp(NOW)}}
     assert expected(of=with_status(STABLE, saved)) == 100
+
+
+def test_that_of_a_cluster_that_a_restore_has_just_replaced_does_not_count():
+    saved = {"lastKnownRevision": {"revision": 100, "member": "orders-older", "at": timestamp(NOW)}}
+    restored = with_record(with_status(STABLE, saved), former_clusters=(Replaced(1, "uid", "3.6.18", 100),))
+    assert expected(of=restored) is None
 
 
 def test_that_of_an_earlier_release_does_not_count():
