@@ -91,7 +91,7 @@ def test_no_tool_deletes_what_it_did_not_deploy(name: str, tool: str) -> None:
 
 def test_flux_never_prunes_a_crd() -> None:
     crds = [body for body in OPERATOR.values() if body["kind"] == "CustomResourceDefinition"]
-    assert len(crds) == 5
+    assert len(crds) == 6
     assert {_annotations(each)["kustomize.toolkit.fluxcd.io/prune"] for each in crds} == {"disabled"}
 
 
