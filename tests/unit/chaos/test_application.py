@@ -99,7 +99,7 @@ async def test_a_lost_write_is_detected() -> None:
     class Forgetful(Store):
         def _put(self, key: str, value: str) -> None:
             self.revision += 1
-            if self.revision != 30:
+            if self.revision < 30 or key not in self.values:
                 self.values[key] = (value, self.revision)
 
     found = await history(Forgetful(), ONE, enough=300)
