@@ -371,7 +371,8 @@ def _lets_clients_in(world: World, call: Call, *, late: bool) -> None:
     )
     named = next(committed, world.status)["membership"]
     had_data = {*actual_state(world).voters, *({*named["voters"]} & world.history.removed_by_user)}
-    enough = len(had_data) >= min(2, world.replicas, len(named["voters"]) + len(named.get("joining", ())))
+    requested = min(world.replicas, world.replicas_when_restored)
+    enough = len(had_data) >= min(2, requested, len(named["voters"]) + len(named.get("joining", ())))
     require(world, enough, f"I15: clients reach a restored cluster before two members have its data: {call}")
 
 

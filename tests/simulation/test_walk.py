@@ -30,6 +30,12 @@ def test_every_action_rule_and_kind_of_step_occurs(results):
     assert not missing, f"add an action, or a process in walk/histories.py, that leads to {sorted(missing)}"
 
 
+def test_a_cluster_that_was_restored_with_one_member_grows_like_any_other():
+    loss = (("backup",), ("copy",), ("wait", 1), ("lose", 0), ("lose", 1), ("settle",), ("restore", "printed"))
+    resizes = (("wait", 16), ("replicas", 1), ("wait", 2), ("replicas", 3), ("wait", 2), ("cordon others", 1))
+    assert not run(History({"auth": True, "pace": 3, "accepts_loss": True}, (*loss, *resizes))).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

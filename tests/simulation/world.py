@@ -136,7 +136,7 @@ class World:
     `unreachable`, and reconciles again after `requeue_after` seconds. `statuses` has the first status with each record,
     and `snapshots` has all objects at each moment of a restore in place. `lease` has the highest revisions for the next
     process, and `copies` what someone has copied of the volumes, by the UID of the claim. All wall clocks were
-    `set_back` by that much in total.
+    `set_back` by that much in total. `replicas_when_restored` were requested when the last restore completed.
     """
 
     scenario: Scenario
@@ -159,6 +159,7 @@ class World:
     requeue_after: float = 0.0
     lease: str = "{}"
     set_back: timedelta = timedelta()
+    replicas_when_restored: int = 2
     copies: Mapping[str, DataDirectory] = field(default_factory=dict, repr=False)
     statuses: tuple[Json, ...] = field(default=(), repr=False)
     snapshots: tuple[ApiServer, ...] = field(default=(), repr=False)
@@ -404,6 +405,8 @@ class World:
 
     def _remember_status(self) -> None:
         last, status = self.statuses[-1] if self.statuses else {}, self.status
+        if last.get("restore", {}).get("phase") != "Complete":
+            self.replicas_when_restored = self.replicas
         if any(last.get(part) != status.get(part) for part in ("membership", "restore", "clusterID")):
             self.statuses = (*self.statuses, status)
         if self.lineage.running and not self.lineage.completed:
