@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Self
 
+from etcd_operator.api.adoption import AdoptSettings
 from etcd_operator.api.backup import BackupSettings
 from etcd_operator.api.certificates import CertificateSettings
 from etcd_operator.api.maintenance import MaintenanceSettings
@@ -184,13 +185,14 @@ class RestoreSettings:
 
 @dataclass(frozen=True, slots=True)
 class Bootstrap:
-    """How a cluster starts: empty or from a backup.
+    """How a cluster starts: empty, from a backup, or by joining a running etcd.
 
     `replaces` are the UIDs of earlier clusters with this name whose volumes still exist.
     """
 
     restore: RestoreSettings | None = None
     replaces: tuple[str, ...] = ()
+    adopt: AdoptSettings | None = None
 
     @classmethod
     def parse(cls, spec: Json) -> Self:
@@ -210,6 +212,7 @@ class Bootstrap:
                 storage_class_name=restore.get("storageClassName"),
             ),
             replaces=tuple(spec.get("replaces", ())),
+            adopt=AdoptSettings.parse(spec["adopt"]) if "adopt" in spec else None,
         )
 
 

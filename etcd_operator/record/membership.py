@@ -11,6 +11,7 @@ from etcd_operator.record.maintenance import Maintenance
 from etcd_operator.record.restore import Replaced, Restore, RestorePhase
 
 if TYPE_CHECKING:
+    from etcd_operator.record.adoption import Adoption
     from etcd_operator.record.members import PendingCleanup, Removal, VolumeCheck
     from etcd_operator.record.rollback import Rollback
 
@@ -51,6 +52,8 @@ class MembershipRecord:
 
     A restore `in_place` ends with another record, which lists the `former_clusters`, oldest first. `abandoned` are
     members and their nodes, on which no kubelet has confirmed that they have stopped. `rollback` is the last one.
+
+    `adoption` is None until the source of `bootstrap.adopt` has passed the checks.
     """
 
     voters: tuple[str, ...] = ()
@@ -72,6 +75,12 @@ class MembershipRecord:
     abandoned: tuple[tuple[str, str], ...] = ()
     rollback: Rollback | None = None
     maintenance: Maintenance = field(default_factory=Maintenance)
+    adoption: Adoption | None = None
+
+    @property
+    def is_guest(self) -> bool:
+        """Whether our members share the etcd cluster with those of an adoption's source, or have given it back."""
+        return self.adoption is not None and self.adoption.is_guest
 
     @property
     def rolled_back(self) -> Rollback | None:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.etcd.errors import hex_id
+from etcd_operator.record.adoption import adoption_fields, read_adoption
 from etcd_operator.record.maintenance import maintenance_status, read_maintenance
 from etcd_operator.record.members import PendingCleanup, Removal, RemovalCause, VolumeCheck
 from etcd_operator.record.membership import InPlace, MembershipRecord
@@ -52,6 +53,7 @@ def read_record(status: Json) -> MembershipRecord:
         abandoned=tuple((each["member"], each["node"]) for each in saved.get("abandoned", ())),
         rollback=read_rollback(saved["rollback"]) if "rollback" in saved else None,
         maintenance=read_maintenance(status.get("maintenance", {})),
+        adoption=read_adoption(status.get("adoption", {})),
     )
 
 
@@ -76,6 +78,7 @@ def record_status(record: MembershipRecord) -> Json:
         "membership": _membership_status(record),
         "maintenance": maintenance_status(record.maintenance) or None,
         "inPlace": None if run is None else _in_place_status(run),
+        "adoption": record.adoption and adoption_fields(record.adoption),
     }
     return {name: value for name, value in fields.items() if value is not None}
 

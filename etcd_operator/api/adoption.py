@@ -1,0 +1,74 @@
+"""The typed view of `spec.bootstrap.adopt`, and what an adoption needs from its source (docs/adr/0025-adoption.md)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Any, Self
+
+from etcd_operator.api import GROUP
+from etcd_operator.api.conditions import Word
+
+CONSENT_KEY = f"{GROUP}/adopt"
+"""The key in the source whose value is the UID of the EtcdCluster that may adopt it."""
+
+ADOPT_FOR = f"{GROUP}/adopt-for"
+"""The label with which a Secret offers itself for the adoption by the EtcdCluster with this name."""
+
+
+class SourcePeerTLS(StrEnum):
+    """How the old members connect to each other."""
+
+    DISABLED = "Disabled"
+    AUTO = "Auto"
+    MUTUAL = "Mutual"
+
+
+class AdoptionStage(StrEnum):
+    """How far the user wants the adoption to go."""
+
+    HOLD = "Hold"
+    FINISH = "Finish"
+    CANCEL = "Cancel"
+
+
+class AdoptionPhase(Word):
+    """How far an adoption has come. It never returns to an earlier phase."""
+
+    CHECKING = "Checking", "The operator only reads the source, and waits for the consent."
+    JOINING = "Joining", "New members join, one at a time. The old voters alone stay a quorum."
+    HOLDING = "Holding", "Both sides serve, until `stage` is Finish or Cancel."
+    DRAINING = "Draining", "The user stops the old members, and the operator removes them. There is no way back."
+    SECURING = "Securing", "No old member is left. Rolling restarts bring the cluster's own peer TLS and its quota."
+    COMPLETE = "Complete", "The cluster is like any other, and `bootstrap.adopt` can be removed."
+    CANCELLING = "Cancelling", "The new members leave, one at a time."
+    CANCELLED = "Cancelled", "The source is on its own again. The EtcdCluster can only be deleted."
+
+
+@dataclass(frozen=True, slots=True)
+class AdoptSettings:
+    """The running etcd that the cluster takes over. `endpoints` has one client URL for each old member.
+
+    `peers` are the NetworkPolicyPeers that select the old members.
+    """
+
+    endpoints: tuple[str, ...]
+    cluster_id: int
+    credentials_secret_name: str | None = None
+    peer_tls: SourcePeerTLS = SourcePeerTLS.DISABLED
+    peer_secret_name: str | None = None
+    peers: tuple[dict[str, Any], ...] = ()
+    stage: AdoptionStage = AdoptionStage.HOLD
+
+    @classmethod
+    def parse(cls, spec: dict[str, Any]) -> Self:
+        """Parse `spec.bootstrap.adopt` as the API server returns it."""
+        return cls(
+            endpoints=tuple(spec["endpoints"]),
+            cluster_id=int(spec["clusterID"], 16),
+            credentials_secret_name=spec.get("credentialsSecretName"),
+            peer_tls=SourcePeerTLS(spec["peerTLS"]),
+            peer_secret_name=spec.get("peerSecretName"),
+            peers=tuple(spec.get("peers", ())),
+            stage=AdoptionStage(spec["stage"]),
+        )
