@@ -62,7 +62,7 @@ def read_adoption(saved: Json) -> Adoption | None:
     if "source" not in saved:
         return None
     return Adoption(
-        phase=AdoptionPhase(saved["phase"]),
+        phase=AdoptionPhase[saved["phase"].upper()],
         source=tuple(OldMember(int(each["id"], 16), each["name"]) for each in saved["source"]),
         tokens=Tokens(saved["tokens"]),
         interference=saved.get("interference", ""),
