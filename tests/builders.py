@@ -74,6 +74,15 @@ MEMBERS = tuple(f"{IDENTITY.name}-{suffix}" for suffix in _SUFFIXES)
 
 _SPEC: Json = shortest()
 
+JWT = {
+    "enabled": True,
+    "defaultClient": "Root",
+    "tokenKeySecretName": "jwt",
+    "tokenSignMethod": "RS256",
+    "tokenTTL": "10m",
+}
+"""`spec.auth` of a cluster with signed tokens."""
+
 
 class Stage(IntEnum):
     """How far a cluster has come. Each stage includes all earlier ones."""

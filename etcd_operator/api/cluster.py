@@ -5,7 +5,7 @@ The CRD (crds/etcdcluster.yaml) validates and sets all defaults, so this module 
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Self
 
@@ -18,10 +18,10 @@ from etcd_operator.api.pin import Pin
 from etcd_operator.api.sizing import Sizing
 from etcd_operator.api.stream import RestoreTarget
 from etcd_operator.api.times import duration
-from etcd_operator.api.user import AuthSettings
+from etcd_operator.api.user import AuthSettings, Jwt
 
 if TYPE_CHECKING:
-    from datetime import timedelta
+    from datetime import datetime, timedelta
 
 Json = dict[str, Any]
 """A Kubernetes object, or a part of one, as decoded JSON."""
@@ -36,10 +36,18 @@ class ClientTLS(StrEnum):
 
 
 class PeerTLS(StrEnum):
-    """How members connect to each other."""
+    """How members connect to each other. A spec has one of the first two, and the others lie on the way."""
 
     MUTUAL = "Mutual"
     OFF = "Off"
+    PREPARED = "Prepared"
+    """It listens on http, and has the certificates to dial https."""
+    AUTO = "Auto"
+    """It presents our certificate, and trusts everyone."""
+    FOREIGN = "Foreign"
+    """It presents certificates of another cluster's CA, and trusts both CAs."""
+    BOTH_CAS = "BothCAs"
+    """It presents our certificate, and trusts both CAs."""
 
 
 class WhenDeleted(StrEnum):
@@ -121,10 +129,54 @@ class EtcdSettings:
 
 @dataclass(frozen=True, slots=True)
 class TLS:
-    """Which of etcd's two ports use TLS."""
+    """How a member is connected to others: the TLS of its two ports, and its tokens.
+
+    A `guest` may share its cluster with members of someone else, so it must not raise alarms.
+    """
 
     client: ClientTLS
     peer: PeerTLS
+    allow_plaintext: bool = False
+    guest: bool = False
+    jwt: Jwt | None = None
+
+    @property
+    def accepts_plaintext(self) -> bool:
+        """Whether clients can connect without TLS."""
+        return self.client is ClientTLS.OFF or self.allow_plaintext
+
+    @property
+    def requires_certificates(self) -> bool:
+        """Whether every client needs a certificate."""
+        return self.client is ClientTLS.MUTUAL and not self.allow_plaintext
+
+
+@dataclass(frozen=True, slots=True)
+class TLSStage:
+    """The TLS that is in force (docs/adr/0024-tls-modes.md).
+
+    Members have the mode `client`, and with `plaintext` also accept connections without TLS. Clients are told to use
+    `announced`. While `peer` is PREPARED, the members in `https` are MUTUAL already. With `guest`, the others are
+    guests.
+    """
+
+    peer: PeerTLS
+    client: ClientTLS
+    announced: ClientTLS
+    plaintext: bool = False
+    https: tuple[str, ...] = ()
+    guest: bool = False
+    since: datetime | None = None
+
+    @classmethod
+    def of(cls, tls: TLS) -> Self:
+        """Return the stage in which all members have `tls`, and clients use it."""
+        return cls(tls.peer, tls.client, tls.client, tls.allow_plaintext, guest=tls.guest)
+
+    @property
+    def is_changing(self) -> bool:
+        """Whether the stage lies between two that a spec can ask for."""
+        return self.peer not in {PeerTLS.MUTUAL, PeerTLS.OFF} or self.announced is not self.client
 
 
 @dataclass(frozen=True, slots=True)
@@ -218,7 +270,10 @@ class Bootstrap:
 
 @dataclass(frozen=True, slots=True)
 class ClusterSpec:
-    """The spec of an EtcdCluster. `sizing`, and the `pins` of other versions, come from its status."""
+    """The spec of an EtcdCluster. `sizing`, and the `pins` of other versions, come from its status.
+
+    So does `stage`. With it, `tls` is what is in force, and `request` what the user has written.
+    """
 
     replicas: int
     version: str
@@ -240,6 +295,33 @@ class ClusterSpec:
     auth: AuthSettings | None = None
     service: ServiceSettings | None = None
     network_policy: PolicySettings | None = None
+    stage: TLSStage | None = None
+    request: TLS | None = None
+
+    @property
+    def requested_tls(self) -> TLS:
+        """The modes that the user has asked for."""
+        return self.request or self.tls
+
+    @property
+    def tls_stage(self) -> TLSStage:
+        """The stage that is in force. Without a saved one, that is the request."""
+        return self.stage or TLSStage.of(self.tls)
+
+    @property
+    def announced_tls(self) -> TLS:
+        """How clients are told to connect: applications, backups and the plugin."""
+        return TLS(self.tls_stage.announced, self.tls.peer)
+
+    def in_stage(self, stage: TLSStage) -> Self:
+        """Return the spec with `stage` in force."""
+        tls = TLS(stage.client, stage.peer, stage.plaintext, stage.guest, self.tls.jwt)
+        return replace(self, tls=tls, stage=stage, request=self.requested_tls)
+
+    def tls_of(self, member: str) -> TLS:
+        """Return what the next Pod of `member` is built with."""
+        is_ahead = self.stage is not None and member in self.stage.https
+        return replace(self.tls, peer=PeerTLS.MUTUAL, guest=False) if is_ahead else self.tls
 
     @property
     def pin(self) -> Pin:
@@ -254,6 +336,9 @@ class ClusterSpec:
         """
         image, storage, pod, etcd, tls = (spec[key] for key in ("image", "storage", "pod", "etcd", "tls"))
         spread, pin = pod.get("topologySpreadConstraints"), Pin.parse(spec["version"], image)
+        auth = AuthSettings.parse(spec["auth"]) if "auth" in spec else None
+        client = ClientTLS(tls_mode(tls["client"]))
+        plaintext = tls.get("allowPlaintext", False) and client is not ClientTLS.OFF
         return cls(
             replicas=spec["replicas"],
             version=spec["version"],
@@ -289,7 +374,7 @@ class ClusterSpec:
                 election_timeout_ms=etcd.get("electionTimeoutMs"),
                 extra_args=etcd.get("extraArgs", {}),
             ),
-            tls=TLS(client=ClientTLS(_tls_mode(tls["client"])), peer=PeerTLS(_tls_mode(tls["peer"]))),
+            tls=TLS(client, PeerTLS(tls_mode(tls["peer"])), plaintext, jwt=None if auth is None else auth.jwt),
             recovery=Recovery(replace_after=duration(spec["recovery"]["replaceAfter"])),
             allow_unsafe_version=spec["allowUnsafeVersion"],
             paused=spec["paused"],
@@ -298,12 +383,12 @@ class ClusterSpec:
             maintenance=MaintenanceSettings.parse(spec["maintenance"]) if "maintenance" in spec else None,
             pins=(pin,) if pin.is_set else (),
             certificates=CertificateSettings.parse(tls),
-            auth=AuthSettings.parse(spec["auth"]) if "auth" in spec else None,
+            auth=auth,
             service=ServiceSettings.parse(spec["service"]) if "service" in spec else None,
             network_policy=PolicySettings.parse(spec["networkPolicy"]) if "networkPolicy" in spec else None,
         )
 
 
-def _tls_mode(written: str) -> str:
+def tls_mode(written: str) -> str:
     """Return the mode. `Disabled` is another name for `Off`, which YAML reads as false unless it has quotes."""
     return "Off" if written == "Disabled" else written

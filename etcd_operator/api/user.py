@@ -15,16 +15,28 @@ class DefaultClient(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
+class Jwt:
+    """How members sign the tokens of logins with a password, instead of issuing simple tokens."""
+
+    sign_method: str
+    ttl: str
+
+
+@dataclass(frozen=True, slots=True)
 class AuthSettings:
-    """`spec.auth` of an EtcdCluster."""
+    """`spec.auth` of an EtcdCluster. With `jwt`, it names the Secret with the key."""
 
     enabled: bool
     default_client: DefaultClient = DefaultClient.ROOT
+    token_key_secret_name: str | None = None
+    jwt: Jwt | None = None
 
     @classmethod
     def parse(cls, spec: dict[str, Any]) -> Self:
         """Parse `spec.auth` as the API server returns it."""
-        return cls(spec["enabled"], DefaultClient(spec["defaultClient"]))
+        key = spec.get("tokenKeySecretName")
+        jwt = None if key is None else Jwt(spec["tokenSignMethod"], spec["tokenTTL"])
+        return cls(spec["enabled"], DefaultClient(spec["defaultClient"]), key, jwt)
 
 
 class Method(StrEnum):

@@ -28,7 +28,7 @@ from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.facts.volumes import volume_mismatch
 from etcd_operator.plan.facts.window import window_blockers
 from etcd_operator.plan.model import Blocker
-from etcd_operator.resources.names import member_of, peer_url
+from etcd_operator.resources.names import member_of
 from etcd_operator.resources.quantity import quantity, whole_number
 from etcd_operator.resources.trust import has_outdated_trust
 from etcd_operator.resources.tuning import too_small_for_quota, tuning
@@ -174,14 +174,14 @@ def _of_bootstrap(state: ClusterState) -> Iterator[Blocker]:
 
 def _is_given_up(state: ClusterState, agreed: MemberList) -> bool:
     """Return whether etcd's answer comes from a bootstrap that was given up, whose members still run."""
-    given_up = {peer_url(state.identity, leaving.member, state.spec.tls) for leaving in state.record.pending_cleanup}
-    return any(url in given_up for entry in agreed.members for url in entry.peer_urls)
+    given_up = {leaving.member for leaving in state.record.pending_cleanup}
+    return any(member_of(state.identity, entry.peer_urls) in given_up for entry in agreed.members)
 
 
 def _former_member(state: ClusterState, membership: Membership) -> Blocker | None:
     """Report a voter that the operator had removed, and that an accepted rollback has brought back to etcd's list."""
     for entry in membership.unmanaged:
-        name = member_of(state.identity, entry.peer_urls, state.spec.tls)
+        name = member_of(state.identity, entry.peer_urls)
         if name is not None and name not in state.observed.pods and state.record.rollback is not None:
             message = (
                 f"the rollback has brought {name} back to etcd's member list, although it had been removed. Don't "
@@ -194,7 +194,7 @@ def _former_member(state: ClusterState, membership: Membership) -> Blocker | Non
 
 def _outdated_record(state: ClusterState, membership: Membership) -> Blocker | None:
     """Report voters that aren't recorded but have this cluster's volumes; None if there are none."""
-    names = (member_of(state.identity, entry.peer_urls, state.spec.tls) for entry in membership.unmanaged)
+    names = (member_of(state.identity, entry.peer_urls) for entry in membership.unmanaged)
     ours = ", ".join(name for name in names if name is not None and name in state.observed.claims)
     if not ours:
         return None

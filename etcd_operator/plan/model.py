@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_operator.api.cluster import Json
+    from etcd_operator.api.cluster import Json, TLSStage
     from etcd_operator.api.conditions import Action, BlockReason
     from etcd_operator.etcd.auth import AuthChange
     from etcd_operator.observation import Meta
@@ -283,7 +283,7 @@ class Plan:
     `record` is saved to the status before any step runs, so the next reconcile can continue after a crash. Steps are
     independent: if one fails, the others still run. After `requeue_after` seconds the cluster is reconciled again, or
     earlier if something changes. `under_way` is whether a disruption that needs no more steps hasn't ended yet.
-    `auth` is saved together with `record`; None keeps what is saved.
+    `auth` and `tls` are saved together with `record`; None keeps what is saved.
     """
 
     action: Action
@@ -295,6 +295,7 @@ class Plan:
     under_way: bool = False
     awaits: Awaited | None = None
     auth: AuthRecord | None = None
+    tls: TLSStage | None = None
 
 
 def save(action: Action, message: str, record: MembershipRecord) -> Plan:

@@ -12,7 +12,7 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.model import Plan
 from etcd_operator.resources.ca import read_authorities
 from etcd_operator.resources.data_state import DataState, state_in
-from etcd_operator.resources.names import SUFFIX_ALPHABET, SUFFIX_LENGTH, Identity, member_name, member_of, peer_url
+from etcd_operator.resources.names import SUFFIX_ALPHABET, SUFFIX_LENGTH, Identity, member_name, member_of
 from etcd_operator.resources.pod import tag
 from etcd_operator.resources.settings import APPLIED_SETTINGS, changed_since, made_of, pin_of, repository_of
 from etcd_operator.resources.trust import has_outdated_trust
@@ -90,10 +90,11 @@ class ClusterState:
         return replace(spec, etcd=replace(spec.etcd, snapshot_count=1)) if record.force_snapshots else spec
 
     def spec_of(self, member: str) -> ClusterSpec:
-        """Return `spec` with the size of the volume that the member has or will get, and with a safe image."""
+        """Return `spec` with the member's own TLS, the size of the volume that it has or will get, and a safe image."""
         claim = self.observed.claims.get(member)
         holds = None if claim is None else claim.capacity or claim.size
-        return replace(self._with_safe_image(member), storage=replace(self.spec.storage, volume_bytes=holds))
+        storage = replace(self.spec.storage, volume_bytes=holds)
+        return replace(self._with_safe_image(member), storage=storage, tls=self.spec.tls_of(member))
 
     @cached_property
     def saved_states(self) -> dict[str, DataState]:
@@ -162,9 +163,8 @@ class ClusterState:
 
         It may also list the joining members of a restore: someone may have saved an old status after they joined.
         """
-        recorded = {peer_url(self.identity, member, self.spec.tls) for member in self.record.voters}
-        joining = {peer_url(self.identity, member, self.spec.tls) for member in self.record.joining}
-        return {url for member in agreed.members for url in member.peer_urls} - joining == recorded
+        listed = {member_of(self.identity, (url,)) for member in agreed.members for url in member.peer_urls}
+        return listed - set(self.record.joining) == set(self.record.voters)
 
     def has_leader(self) -> bool:
         """Return whether a first member's etcd is ready, which takes a leader: the cluster has bootstrapped.
@@ -183,8 +183,7 @@ class ClusterState:
         members = self.observed.etcd.members
         if isinstance(members, Unknown):
             return None
-        url = peer_url(self.identity, member, self.spec.tls)
-        return next((entry for entry in members.members if url in entry.peer_urls), None)
+        return next((entry for entry in members.members if member_of(self.identity, entry.peer_urls) == member), None)
 
     def fresh_names(self, count: int) -> tuple[str, ...]:
         """Return `count` member names that this cluster has never used."""
@@ -200,7 +199,7 @@ class ClusterState:
     def _names_in_use(self) -> set[str]:
         record, observed = self.record, self.observed
         entries = () if isinstance(observed.etcd.members, Unknown) else observed.etcd.members.members
-        in_list = {member_of(self.identity, entry.peer_urls, self.spec.tls) for entry in entries}
+        in_list = {member_of(self.identity, entry.peer_urls) for entry in entries}
         return {
             *record.all_members,
             *(leaving.member for leaving in record.pending_cleanup),
@@ -284,7 +283,7 @@ def read_membership(state: ClusterState) -> Membership | None:
     ours: dict[str, Member] = {}
     unmanaged: list[Member] = []
     for entry in agreed.members:
-        name = member_of(state.identity, entry.peer_urls, state.spec.tls)
+        name = member_of(state.identity, entry.peer_urls)
         if name is None or (not entry.is_learner and name not in named):
             unmanaged.append(entry)
         else:

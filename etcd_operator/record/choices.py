@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.pin import Pin
 from etcd_operator.api.sizing import Sizing
+from etcd_operator.record.tls import read_stage
 
 if TYPE_CHECKING:
     from collections.abc import Container
@@ -15,9 +16,11 @@ if TYPE_CHECKING:
 
 
 def with_saved_choices(spec: ClusterSpec, status: Json, versions: Container[str]) -> ClusterSpec:
-    """Return `spec` with the saved sizing, and with the saved images of those other `versions` that are in use."""
+    """Return `spec` with the saved sizing and TLS stage, and the saved images of other `versions` that are in use."""
     saved = (Pin.parse(each["version"], each) for each in status.get("pinnedImages", ()))
     earlier = (pin for pin in saved if pin.version in versions and pin.version != spec.version)
+    if (stage := read_stage(status)) is not None:
+        spec = spec.in_stage(stage)
     return replace(spec, sizing=Sizing.parse(status.get("sizing", {})), pins=(*earlier, *spec.pins))
 
 

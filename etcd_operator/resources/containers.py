@@ -135,8 +135,8 @@ def _peer_arguments(identity: Identity, tls: TLS, member: str, start: FirstStart
         return
     if start.state is InitialClusterState.EXISTING:
         yield "--wait"
-    if start.peers:
-        yield f"--peers={','.join(peer_url(identity, other, tls) for other in start.peers)}"
+    if urls := start.peer_urls or tuple(peer_url(identity, other, tls) for other in start.peers):
+        yield f"--peers={','.join(urls)}"
         yield f"--peer-url={peer_url(identity, member, tls)}"
     if start.cluster_id is not None:
         yield f"--cluster-id={start.cluster_id:x}"

@@ -48,4 +48,4 @@ def _peer_files(tls: TLS) -> tuple[str, ...]:
 
 def needs_peer_certificate(tls: TLS, start: FirstStart | Restart) -> bool:
     """Return whether the start check needs the member's peer certificate."""
-    return isinstance(start, FirstStart) and bool(start.peers) and tls.peer is not PeerTLS.OFF
+    return isinstance(start, FirstStart) and bool(start.peers or start.peer_urls) and tls.peer is not PeerTLS.OFF

@@ -101,17 +101,18 @@ def member_host(identity: Identity, member: str) -> str:
 
 def peer_url(identity: Identity, member: str, tls: TLS) -> str:
     """Return the URL at which other members reach this one."""
-    scheme = "http" if tls.peer is PeerTLS.OFF else "https"
+    scheme = "http" if tls.peer in {PeerTLS.OFF, PeerTLS.PREPARED} else "https"
     return f"{scheme}://{member_host(identity, member)}:{PEER_PORT}"
 
 
-def member_of(identity: Identity, urls: Iterable[str], tls: TLS) -> str | None:
-    """Return the name of the member with one of these peer URLs, or None if it is not from this cluster."""
+def member_of(identity: Identity, urls: Iterable[str]) -> str | None:
+    """Return the name of the member with one of these peer URLs in any scheme; None if it isn't from this cluster."""
     for url in urls:
-        name = url.partition("://")[2].partition(".")[0]
+        address = url.partition("://")[2]
+        name = address.partition(".")[0]
         suffix = name.removeprefix(f"{identity.name}-")
         ours = len(suffix) == SUFFIX_LENGTH and set(suffix) <= set(SUFFIX_ALPHABET)
-        if ours and url == peer_url(identity, name, tls):
+        if ours and address == f"{member_host(identity, name)}:{PEER_PORT}":
             return name
     return None
 
@@ -127,8 +128,7 @@ def initial_cluster(
 ) -> str:
     """Return a value for etcd's `--initial-cluster`. Its members may start on an empty volume.
 
-    `others` are the names and peer URLs of listed members that the operator doesn't manage. etcd only lets a new member
-    start with the complete member list.
+    `others` are the names and peer URLs that etcd lists. It only lets a new member start with exactly that list.
     """
     ours = ((member, peer_url(identity, member, tls)) for member in members)
     return ",".join(f"{name}={url}" for name, url in sorted({*ours, *others}))

@@ -23,13 +23,15 @@ class FirstStart:
 
     If the volume is empty, the start check asks `peers` whether the member has ever started. Answers from clusters with
     another ID than `cluster_id` are ignored. EXISTING requires peers (docs/adr/0006-joining.md). With
-    `pull_image_first`, the Pod pulls etcd's image before the start check.
+    `pull_image_first`, the Pod pulls etcd's image before the start check. `peer_urls` replace `peers`: members that
+    etcd lists may have another scheme than this one, or belong to someone else.
     """
 
     state: InitialClusterState
     peers: tuple[str, ...] = ()
     cluster_id: int | None = None
     pull_image_first: bool = True
+    peer_urls: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -75,7 +75,7 @@ def members(observed: Observation) -> list[tuple[str, Member | None]]:
     if isinstance(observed.etcd.members, Unknown):
         return [(name, None) for name in cluster.record.all_members]
     entries: dict[str, Member | None] = {
-        member_of(identity, entry.peer_urls, cluster.spec.tls) or entry.name or hex_id(entry.id): entry
+        member_of(identity, entry.peer_urls) or entry.name or hex_id(entry.id): entry
         for entry in observed.etcd.members.members
     }
     return [*entries.items(), *((name, None) for name in cluster.record.joining if name not in entries)]
@@ -137,7 +137,7 @@ def _joining_phase(observed: Observation, name: str) -> tuple[str, str]:
         return "Blocked", f"{pod.problem.cause}: {pod.problem.message}"
     entries = () if isinstance(observed.etcd.members, Unknown) else observed.etcd.members.members
     identity = Identity(observed.cluster.meta.name, observed.cluster.namespace, observed.cluster.meta.uid)
-    if any(member_of(identity, entry.peer_urls, observed.cluster.spec.tls) == name for entry in entries):
+    if any(member_of(identity, entry.peer_urls) == name for entry in entries):
         return "Syncing", ""
     return ("ReadyToJoin", "") if pod is not None and pod.start_check_running else ("Provisioning", "")
 

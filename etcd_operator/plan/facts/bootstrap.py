@@ -38,14 +38,13 @@ def initial_cluster_value(state: ClusterState, member: str) -> str:
 
     After bootstrap it is etcd's own member list with the member added, because a joining member starts with no other.
     """
-    identity, tls, agreed = state.identity, state.spec.tls, state.observed.etcd.members
+    identity, tls, agreed = state.identity, state.spec.tls_of(member), state.observed.etcd.members
     if may_bootstrap(state, member):
         if isinstance(agreed, Unknown) or not state.record.bootstrapped:
             return initial_cluster(identity, {*state.record.voters, member}, tls)
-        named = [(member_of(identity, entry.peer_urls, tls), entry) for entry in agreed.members]
-        ours = {name for name, _ in named if name is not None}
-        others = [(hex_id(entry.id), url) for name, entry in named if name is None for url in entry.peer_urls]
-        return initial_cluster(identity, {*ours, member}, tls, others=others)
+        named = [(member_of(identity, entry.peer_urls) or hex_id(entry.id), entry) for entry in agreed.members]
+        others = [(name, url) for name, entry in named if name != member for url in entry.peer_urls]
+        return initial_cluster(identity, {member}, tls, others=others)
     found = state.observed.secrets.get(member)
     if found is not None and isinstance(agreed, Unknown):
         return found.data.get(keys.INITIAL_CLUSTER, b"").decode() or BOOTSTRAP_DISABLED

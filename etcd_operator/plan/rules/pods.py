@@ -271,11 +271,11 @@ def _start(state: ClusterState, member: str) -> FirstStart | Restart | None:
         return None if record.bootstrapped else FirstStart(InitialClusterState.EXISTING, peers=record.voters)
     if membership is None or not may_bootstrap(state, member):
         return _restart(state, member)
-    peers = tuple(name for name in sorted(membership.in_quorum) if name != member)
-    if not peers:
+    urls = tuple(url for name in sorted(membership.in_quorum - {member}) for url in membership.voters[name].peer_urls)
+    if not urls:
         return None
     pull = member not in record.joining or not has_image(state, member)
-    return FirstStart(InitialClusterState.EXISTING, peers=peers, cluster_id=record.cluster_id, pull_image_first=pull)
+    return FirstStart(InitialClusterState.EXISTING, cluster_id=record.cluster_id, pull_image_first=pull, peer_urls=urls)
 
 
 def _restart(state: ClusterState, member: str) -> Restart:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_operator.resources.settings import APPLIED_SETTINGS, applied_settings, changed_since
-from tests.builders import a_spec
+from tests.builders import JWT, a_spec
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import ClusterSpec
@@ -40,6 +40,8 @@ CHANGES: dict[str, dict[str, Any]] = {
     "etcd.extraArgs": {"etcd": {"extraArgs": {"max-txn-ops": "256"}}},
     "tls.client": {"tls": {"client": "Server"}},
     "tls.peer": {"tls": {"peer": "Off"}},
+    "tls.allowPlaintext": {"tls": {"allowPlaintext": True}},
+    "tls.jwt": {"auth": JWT},
 }
 
 
@@ -52,7 +54,7 @@ def test_a_changed_setting_has_its_name_in_the_spec(name: str) -> None:
 
 def test_every_pod_setting_is_compared() -> None:
     """A change of a setting that isn't compared would never reach the running Pods."""
-    assert set(json.loads(applied_settings(SPEC))) == set(CHANGES)
+    assert set(json.loads(applied_settings(SPEC))) == {*CHANGES, "tls.guest"}
 
 
 def test_all_changed_settings_are_reported() -> None:

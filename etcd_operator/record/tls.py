@@ -1,0 +1,71 @@
+"""Reads and writes `status.tls`: the stage from which Pods and Secrets are built (docs/adr/0024-tls-modes.md)."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.cluster import ClientTLS, PeerTLS, TLSStage, tls_mode
+from etcd_operator.api.times import timestamp
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from etcd_operator.api.cluster import TLS, ClusterSpec, Json
+
+
+def read_stage(status: Json) -> TLSStage | None:
+    """Return the stage that was saved to the `status` of an EtcdCluster; None if there is none."""
+    if (saved := status.get("tls")) is None:
+        return None
+    return TLSStage(
+        peer=PeerTLS(tls_mode(saved["peer"])),
+        client=ClientTLS(tls_mode(saved["client"])),
+        announced=ClientTLS(tls_mode(saved["announced"])),
+        plaintext=saved.get("plaintext", False),
+        https=tuple(saved.get("https", ())),
+        guest=saved.get("guest", False),
+        since=datetime.fromisoformat(saved["since"]) if "since" in saved else None,
+    )
+
+
+def stage_status(stage: TLSStage) -> Json:
+    """Return `stage` as `status.tls`."""
+    modes = {"peer": stage.peer, "client": stage.client, "announced": stage.announced}
+    fields: Json = {
+        **{name: "Disabled" if mode == "Off" else str(mode) for name, mode in modes.items()},
+        "plaintext": stage.plaintext,
+        "https": list(stage.https),
+        "guest": stage.guest,
+        "since": stage.since and timestamp(stage.since),
+    }
+    return {name: value for name, value in fields.items() if value}
+
+
+def first_stage(spec: ClusterSpec, peer: PeerTLS) -> TLSStage:
+    """Return the stage in which members join another cluster. `peer` is PREPARED, AUTO or FOREIGN."""
+    return replace(TLSStage.of(spec.requested_tls), peer=peer, guest=True)
+
+
+def stage_of_pods(pods: Mapping[str, TLS]) -> TLSStage | None:
+    """Return a stage that fits the Pods, given what each member's was built with; None if there are no Pods.
+
+    Of two neighboring stages it is the one that accepts more.
+    """
+    if not pods:
+        return None
+    peers, clients = {each.peer for each in pods.values()}, {each.client for each in pods.values()}
+    unfinished = (PeerTLS.FOREIGN, PeerTLS.BOTH_CAS, PeerTLS.AUTO, PeerTLS.PREPARED)
+    peer = next((each for each in unfinished if each in peers), min(peers) if len(peers) == 1 else PeerTLS.PREPARED)
+    encrypted = clients - {ClientTLS.OFF}
+    client = ClientTLS.SERVER if ClientTLS.SERVER in encrypted else min(encrypted, default=ClientTLS.OFF)
+    https = sorted(name for name, each in pods.items() if each.peer is PeerTLS.MUTUAL)
+    return TLSStage(
+        peer=peer,
+        client=client,
+        announced=next(mode for mode in (ClientTLS.OFF, ClientTLS.MUTUAL, ClientTLS.SERVER) if mode in clients),
+        plaintext=bool(encrypted) and any(each.accepts_plaintext for each in pods.values()),
+        https=tuple(https) if peer is PeerTLS.PREPARED else (),
+        guest=any(each.guest for each in pods.values()),
+    )
