@@ -113,7 +113,10 @@ class Action(Word):
     DEFRAGMENT = "Defragment", "It restarts one member at a time, and etcd defragments before it serves."
     COMPACT = "Compact", "It compacts all old revisions, because the database has reached its quota."
     COMPARE_HASHES = "CompareHashes", "It compares the members' data by their hashes."
-    WAIT_FOR_MAINTENANCE = "WaitForMaintenance", "A defragmentation waits, or all changes do while the members differ."
+    WAIT_FOR_MAINTENANCE = (
+        "WaitForMaintenance",
+        "A defragmentation waits, a rotation waits for other clusters, or all changes wait while the members differ.",
+    )
     BACK_UP = "BackUp", "It creates an EtcdBackup, or deletes an old one."
     WAIT_FOR_BACKUP = "WaitForBackup", "An upgrade waits for its backup, or a rotation of the CAs for running ones."
     WAIT_FOR_MEMBERS = "WaitForMembers", "It waits for members that are starting or don't respond."
@@ -194,6 +197,7 @@ class WarningReason(Word):
     QUOTA_ALMOST_FULL = "QuotaAlmostFull", "The database has reached 80% of its quota."
     FRAGMENTED = "Fragmented", "Much of the database is free space, and the operator doesn't defragment it."
     HASHES_NOT_COMPARED = "HashesNotCompared", "The last comparison of the members' data had no result."
+    REVISION_NOT_SAVED = "RevisionNotSaved", "The operator's Lease has no room for the cluster's highest revision."
     UNEVEN_SPREAD = "UnevenSpread", "The loss of one node or zone would cost the quorum."
     RESTORE_IGNORED = "RestoreIgnored", "`bootstrap.restore` was set or changed after the cluster had started."
     SOURCE_STILL_RUNS = "SourceStillRuns", "The cluster was restored from a change stream that was still growing."

@@ -97,6 +97,9 @@ class Observation:
     `users` are the cluster's EtcdUsers, and `auth` is what etcd has. Both are None if the operator manages no users.
     `policies` admit the operator from `operator_namespace`. They are read only if the cluster has or needs them.
     `stream` is None if the cluster has no change stream, and needs none. `source_secrets` are read for an adoption.
+
+    `limit_reached` is the operator's limit on defragmentations and rotations if other clusters use it up, otherwise 0.
+    `revision_unsaved` is whether the Lease lacks the cluster's highest revision.
     """
 
     cluster: Cluster
@@ -130,6 +133,8 @@ class Observation:
     operator_namespace: str = ""
     stream: Stream | None = None
     source_secrets: SourceSecrets = field(default_factory=SourceSecrets)
+    limit_reached: int = 0
+    revision_unsaved: bool = False
 
     @property
     def current_endpoint(self) -> Endpoint | None:

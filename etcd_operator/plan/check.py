@@ -40,6 +40,7 @@ def combined(state: ClusterState, plans: Sequence[Plan]) -> Plan:
         tuple(blocker for plan in plans for blocker in plan.blocked),
         requeue_after=min(plan.requeue_after for plan in plans),
         awaits=plans[0].awaits,
+        queued=any(plan.queued for plan in plans),
     )
 
 

@@ -284,6 +284,7 @@ class Plan:
     independent: if one fails, the others still run. After `requeue_after` seconds the cluster is reconciled again, or
     earlier if something changes. `under_way` is whether a disruption that needs no more steps hasn't ended yet.
     `auth` and `tls` are saved together with `record`; None keeps what is saved.
+    A plan is `queued` if a defragmentation or a rotation waits for those of other clusters.
     """
 
     action: Action
@@ -295,6 +296,7 @@ class Plan:
     under_way: bool = False
     awaits: Awaited | None = None
     auth: AuthRecord | None = None
+    queued: bool = False
     tls: TLSStage | None = None
 
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.versions import knows_flag, parse_version, running_version
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.model import Plan
@@ -19,7 +20,6 @@ from etcd_operator.resources.trust import has_outdated_trust
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import ClusterSpec
-    from etcd_operator.api.conditions import Action
     from etcd_operator.api.pin import Pin
     from etcd_operator.etcd.client import Member, MemberList, Status
     from etcd_operator.observation import Observation, Pod
@@ -327,6 +327,11 @@ def is_stopping(state: ClusterState, member: str) -> bool:
 def act(state: ClusterState, action: Action, step: Step) -> Plan:
     """Return a plan with one step. The next reconcile follows soon."""
     return Plan(action, step.why, state.record, (step,), requeue_after=REQUEUE_SOON)
+
+
+def wait_in_queue(state: ClusterState, reason: str) -> Plan:
+    """Return the plan that waits for the defragmentations and rotations of other clusters."""
+    return Plan(Action.WAIT_FOR_MAINTENANCE, reason, state.record, queued=True)
 
 
 def wait(state: ClusterState, action: Action, reason: str, *, soon: bool = False) -> Plan:

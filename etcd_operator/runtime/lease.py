@@ -34,7 +34,7 @@ LAST_KNOWN_REVISIONS = f"{GROUP}/last-known-revisions"
 """The annotation with the highest revision seen of each cluster, for the next leader."""
 
 MAX_BYTES = 200 * 1024
-"""Maximum size of the annotation, enough for about 1,400 clusters.
+"""Maximum size of the annotation, enough for about 3,000 clusters.
 
 Kubernetes allows 256 KiB for all annotations of an object.
 """
@@ -47,6 +47,9 @@ class LeaseData(Protocol):
 
     def text(self, *, max_bytes: int) -> tuple[str, int]:
         """Return the annotation, limited to `max_bytes` bytes, and the number of clusters that didn't fit."""
+
+    def saved(self, *, left_out: int | None) -> None:
+        """Take note of a renewal that left out this number of clusters, or all if it is None."""
 
     def take_over(self, text: str) -> None:
         """Load the annotation of another leader. Raises ValueError, and loads nothing, if it is invalid."""
@@ -160,12 +163,14 @@ class Leadership:
         kept: Json = {"metadata": {"annotations": {LAST_KNOWN_REVISIONS: self._text(), HIGHEST: None}}}
         try:
             await self._kube.patch(Kind.LEASE, self._namespace, self._name, {"spec": spec} | kept, precondition=held)
+            self._lease_data.saved(left_out=self._left_out)
         except Refused as error:
             # Other annotations may leave no space for this one, or a policy may forbid it. The Lease matters more.
             log.warning(
                 "the Lease is written without its annotation", annotation=LAST_KNOWN_REVISIONS, error=error.message
             )
             await self._kube.patch(Kind.LEASE, self._namespace, self._name, {"spec": spec}, precondition=held)
+            self._lease_data.saved(left_out=None)
 
     def _text(self) -> str:
         text, left_out = self._lease_data.text(max_bytes=MAX_BYTES)

@@ -5,7 +5,9 @@ The status shows them without a quorum, to decide what can be saved. A quorum th
 
 from __future__ import annotations
 
+import base64
 import json
+import zlib
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
@@ -24,17 +26,26 @@ if TYPE_CHECKING:
 
 _YEAR_10000 = datetime.max.replace(tzinfo=UTC).timestamp()
 
+COMPRESSED_ABOVE = 16 * 1024
+"""Bytes. Smaller texts stay readable, also for earlier releases."""
+
+_COMPRESSED = "zlib:"
+
+_LONGEST_TEXT = 4 * 2**20
+"""Bytes to which a compressed text may expand."""
+
 
 @dataclass(slots=True)
 class HighestRevisions:
     """The highest revision ever observed of each cluster, by UID. It is saved with the Lease for the next leader.
 
     It may be some seconds old, and anyone who may write the Lease can change it. So it can keep clients away until a
-    user decides, but never causes a deletion. The thread that renews the Lease reads it, so changes replace the
-    dictionary.
+    user decides, but never causes a deletion. The thread that renews the Lease works on a copy of the
+    dictionary. `unsaved` are the clusters that the last renewal left out.
     """
 
     _revisions: dict[str, KnownRevision] = field(default_factory=dict)
+    unsaved: frozenset[str] = frozenset()
 
     def learn(self, cluster: str, found: KnownRevision | None) -> KnownRevision | None:
         """Save `found` if it is higher than the known revision, and return the highest one, if any.
@@ -43,7 +54,7 @@ class HighestRevisions:
         """
         known = self._revisions.get(cluster)
         if found is not None and (known is None or _supersedes(found, known)):
-            self._revisions = {**self._revisions, cluster: found}
+            self._revisions[cluster] = found
             return found
         return known
 
@@ -53,30 +64,50 @@ class HighestRevisions:
 
     def retain_only(self, clusters: Container[str]) -> None:
         """Forget all other clusters."""
-        self._revisions = {cluster: found for cluster, found in self._revisions.items() if cluster in clusters}
+        self._revisions = {cluster: found for cluster, found in self._revisions.copy().items() if cluster in clusters}
 
     def text(self, *, max_bytes: int) -> tuple[str, int]:
         """Return it in at most `max_bytes` bytes, and the number of clusters that were left out.
 
-        It is compact JSON: UID to revision, member, seconds since the epoch, cluster ID and accepted rollback.
-        Clusters whose revision hasn't changed for the longest time are left out first.
+        It is compact JSON: UID to revision, member, seconds since the epoch, cluster ID and accepted rollback. A long
+        text is compressed. The last UIDs are left out, a tenth at a time, so that the same clusters are each time.
         """
-        entries: list[str] = []
-        left, revisions = max_bytes - len("{}"), self._revisions
-        for cluster, found in sorted(revisions.items(), key=lambda item: item[1].at, reverse=True):
-            said = [found.revision, found.member, int(found.at.timestamp())]
-            said += [] if found.cluster_id is None else [hex_id(found.cluster_id), *filter(None, [found.after])]
-            entry = f"{json.dumps(cluster)}:{json.dumps(said, separators=(',', ':'))}"
-            left -= len(entry) + len(",")
-            if left < 0:
-                break
-            entries.append(entry)
-        return f"{{{','.join(entries)}}}", len(revisions) - len(entries)
+        entries = [(cluster, _entry(found)) for cluster, found in sorted(self._revisions.copy().items())]
+        count = len(entries)
+        while len(text := _encoded(dict(entries[:count]))) > max_bytes and count:
+            count = count * 9 // 10
+        return text, len(entries) - count
+
+    def saved(self, *, left_out: int | None) -> None:
+        """Take note of a renewal of the Lease. `left_out` is from `text`; None if the Lease didn't take the text."""
+        clusters = [] if left_out == 0 else sorted(self._revisions.copy())
+        self.unsaved = frozenset(clusters if left_out is None else clusters[-left_out:])
 
     def take_over(self, text: str) -> None:
         """Load what the previous leader has saved. Raises ValueError if `text` isn't valid."""
         for cluster, found in _known_revisions(text).items():
             self.learn(cluster, found)
+
+
+def _entry(found: KnownRevision) -> list[int | str]:
+    said: list[int | str] = [found.revision, found.member, int(found.at.timestamp())]
+    return said if found.cluster_id is None else [*said, hex_id(found.cluster_id), *filter(None, [found.after])]
+
+
+def _encoded(entries: Json) -> str:
+    text = json.dumps(entries, separators=(",", ":"))
+    if len(text) <= COMPRESSED_ABOVE:
+        return text
+    return _COMPRESSED + base64.b64encode(zlib.compress(text.encode())).decode()
+
+
+def _decompressed(text: str) -> str | bytes:
+    if not text.startswith(_COMPRESSED):
+        return text
+    try:
+        return zlib.decompressobj().decompress(base64.b64decode(text.removeprefix(_COMPRESSED)), _LONGEST_TEXT)
+    except zlib.error as error:
+        raise ValueError(f"it can't be decompressed: {error}") from error
 
 
 def _supersedes(found: KnownRevision, known: KnownRevision) -> bool:
@@ -87,7 +118,7 @@ def _supersedes(found: KnownRevision, known: KnownRevision) -> bool:
 
 def _known_revisions(text: str) -> dict[str, KnownRevision]:
     try:
-        found = json.loads(text)
+        found = json.loads(_decompressed(text))
     except RecursionError:
         raise ValueError("it is nested too deep") from None
     if isinstance(found, dict):

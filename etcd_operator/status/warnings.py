@@ -44,6 +44,7 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         WarningReason.QUOTA_ALMOST_FULL: almost_full(observed),
         WarningReason.FRAGMENTED: fragmented(observed),
         WarningReason.HASHES_NOT_COMPARED: uncompared(observed),
+        WarningReason.REVISION_NOT_SAVED: _unsaved_revision(observed),
         WarningReason.UNEVEN_SPREAD: _spread_warning(observed),
         WarningReason.RESTORE_IGNORED: _ignored_restore(observed),
         WarningReason.SOURCE_STILL_RUNS: running_source(observed),
@@ -56,6 +57,15 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         **auth_warnings(observed),
     }
     return tuple(StatusWarning(reason, message) for reason, message in found.items() if message is not None)
+
+
+def _unsaved_revision(observed: Observation) -> str | None:
+    if not observed.revision_unsaved:
+        return None
+    return (
+        "The operator can't save this cluster's highest revision in its Lease. If the members come back with older "
+        "data while the operator restarts, that goes unnoticed. The operator's log has the cause."
+    )
 
 
 def _ignored_restore(observed: Observation) -> str | None:

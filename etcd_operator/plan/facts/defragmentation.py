@@ -106,8 +106,13 @@ def is_due(state: ClusterState, database: Database) -> bool:
     if settings is None or (len(state.record.voters) == 1 and settings.window is None):
         return False
     size, peak = database.size, max(database.in_use, state.observed.findings.peak_in_use)
-    is_urgent = size > URGENT * database.quota and size - database.in_use >= max(size / 10, MEBIBYTE)
-    return is_urgent or (is_open(state) and is_fragmented(size, peak, percent=settings.defrag_above_percent))
+    return is_urgent(database) or (is_open(state) and is_fragmented(size, peak, percent=settings.defrag_above_percent))
+
+
+def is_urgent(database: Database) -> bool:
+    """Return whether the file has almost reached its quota, and a defragmentation would make room."""
+    size = database.size
+    return size > URGENT * database.quota and size - database.in_use >= max(size / 10, MEBIBYTE)
 
 
 def _may_begin(state: ClusterState) -> bool:

@@ -6,6 +6,7 @@ stage asks for. A renewal waits for nothing.
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator import pki
@@ -20,10 +21,11 @@ from etcd_operator.plan.facts.ca_rotation import (
     missing_proofs,
     outdated_client_secrets,
 )
+from etcd_operator.plan.facts.maintenance_limit import queue_reason
 from etcd_operator.plan.facts.own_secrets import own_secrets
 from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import ChangeCA, Create, Delete, Patch, Plan
-from etcd_operator.plan.state import REQUEUE_SOON, wait
+from etcd_operator.plan.state import REQUEUE_SOON, wait, wait_in_queue
 from etcd_operator.resources.ca import awaits_confirmation
 from etcd_operator.resources.ca_change import Copy, Move, Renew, Start, with_copies
 from etcd_operator.resources.kinds import Kind
@@ -36,6 +38,9 @@ if TYPE_CHECKING:
     from etcd_operator.plan.model import Step
     from etcd_operator.plan.state import ClusterState
     from etcd_operator.resources.ca_change import Change
+
+URGENT_BEFORE = timedelta(days=7)
+"""A rotation doesn't wait for other clusters if a certificate of a CA's Secret expires within this time."""
 
 
 def concerns_certificates(step: Step) -> bool:
@@ -53,7 +58,18 @@ def renew_cas(state: ClusterState) -> Plan | None:
 def change_cas(state: ClusterState) -> Plan | None:
     """Renew a CA, start a rotation, or take one to its next stage; None if there is nothing to do or to wait for."""
     steps = tuple(step for name, ca in state.cas.intact.items() if (step := _without_proof(state, name, ca)))
+    if any(isinstance(step.change, Start) for step in steps) and (queued := _queued(state)):
+        return renew_cas(state) or queued
     return _plan(state, steps) if steps else _next_stage(state)
+
+
+def _queued(state: ClusterState) -> Plan | None:
+    """Return the plan that waits for other clusters before a rotation starts or enters its next stage, if it must."""
+    if (why := queue_reason(state)) is None:
+        return None
+    ends = (end for ca in state.cas.intact.values() for end in (ca.keys.expires_at, ca.old_expires_at) if end)
+    is_urgent = any(end - state.observed.at < URGENT_BEFORE for end in ends)
+    return None if is_urgent else wait_in_queue(state, f"the rotation is waiting: {why}")
 
 
 def requested_rotations(state: ClusterState) -> list[str]:
@@ -136,7 +152,7 @@ def _next_stage(state: ClusterState) -> Plan | None:
     if backups is None or backups:
         names = "EtcdBackups to be readable" if backups is None else f"EtcdBackup {', '.join(backups)} to finish"
         return wait(state, Action.WAIT_FOR_BACKUP, f"the rotation is waiting for {names}")
-    return _plan(state, tuple(_moves(state)))
+    return _queued(state) or _plan(state, tuple(_moves(state)))
 
 
 def _refreshes(state: ClusterState) -> Iterator[Patch]:

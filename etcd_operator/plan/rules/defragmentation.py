@@ -16,11 +16,12 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts import defragmentation
 from etcd_operator.plan.facts.hashes import awaits_comparison
 from etcd_operator.plan.facts.loss import claim_terminating
+from etcd_operator.plan.facts.maintenance_limit import queue_reason
 from etcd_operator.plan.facts.rollout import next_restart
 from etcd_operator.plan.facts.window import is_open, now
 from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Compact, DisarmAlarms, Plan, save
-from etcd_operator.plan.state import act, wait
+from etcd_operator.plan.state import act, wait, wait_in_queue
 from etcd_operator.record.maintenance import Round, RoundCause, Turn
 from etcd_operator.resources.quantity import quantity
 
@@ -150,6 +151,10 @@ def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -
             "a restore is being prepared": any(each.meta.uid not in done for each in restores),
             "a backup may be running": saves,
         }
+        if queued := queue_reason(state):
+            found[queued] = not any(
+                map(defragmentation.is_urgent, defragmentation.databases(state, membership).values())
+            )
     return next((why for why, holds in found.items() if holds), None)
 
 
@@ -199,6 +204,11 @@ def await_round(state: ClusterState) -> Plan | None:
     if running is not None and running.turn is not None:
         return wait(state, _ACTION, f"waiting for {running.turn.member} to defragment and start", soon=True)
     wanted = running or (membership and defragmentation.need(state, membership))
-    cause = wanted.cause if wanted and (running or wanted.cause is not RoundCause.FRAGMENTED) else None
-    why = membership and cause and _hindrance(state, membership, cause)
-    return wait(state, Action.WAIT_FOR_MAINTENANCE, f"the defragmentation is waiting: {why}") if why else None
+    if not membership or not wanted or not (why := _hindrance(state, membership, wanted.cause)):
+        return None
+    message = f"the defragmentation is waiting: {why}"
+    if why == queue_reason(state):
+        members = wanted.pending if isinstance(wanted, Round) else wanted.members
+        return None if defragmentation.obstacle(state, membership, members) else wait_in_queue(state, message)
+    is_reported = running is not None or wanted.cause is not RoundCause.FRAGMENTED
+    return wait(state, Action.WAIT_FOR_MAINTENANCE, message) if is_reported else None

@@ -25,6 +25,11 @@ class FakeLeaseData:
 
     words: str = "nothing"
     left_out: int = 0
+    unsaved: int | None = 0
+
+    def saved(self, *, left_out):
+        """Remember what the last renewal left out."""
+        self.unsaved = left_out
 
     def text(self, *, max_bytes: int) -> tuple[str, int]:
         """Return the words and `left_out`."""
@@ -376,12 +381,16 @@ async def test_the_lease_is_renewed_without_lease_data_if_the_api_server_rejects
     assert await one.try_lease()
     assert one.lease.remaining() == DURATION
     assert lease_data(kube) is None
+    assert one.note.unsaved is None
+    await one.try_lease()
+    assert one.note.unsaved == 0
 
 
 async def test_lease_data_that_does_not_fit_is_logged_once(one: Replica) -> None:
     with capture_logs() as logs:
         for one.note.left_out in (0, 0, 3, 4, 3, 0):
             await one.try_lease()
+            assert one.note.unsaved == one.note.left_out
     assert [line["left_out"] for line in logs] == [3]
 
 

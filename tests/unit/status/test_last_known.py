@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import base64
 import json
+import random
+import uuid
+import zlib
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
@@ -11,7 +15,9 @@ import pytest
 
 from etcd_operator.observation import Unknown
 from etcd_operator.resources.merge_patch import merge_patch
+from etcd_operator.runtime import lease
 from etcd_operator.status.last_known import HighestRevisions, KnownRevision, LastKnownState, of_all, of_member
+from etcd_operator.status.warnings import warnings
 from tests.builders import (
     CLUSTER_ID,
     IDENTITY,
@@ -247,19 +253,44 @@ def test_a_cluster_that_was_forgotten_by_mistake_is_back_after_its_next_reconcil
     assert memory.ever.text(max_bytes=MAX_BYTES) == (lease_data(BEFORE), 0)
 
 
-def test_the_most_recent_revisions_are_kept_if_there_is_not_enough_space() -> None:
-    ever = HighestRevisions()
-    for number in range(2000):
-        ever.learn(f"{number:036}", KnownRevision("a" * 63, 2**63 - 1, NOW + timedelta(seconds=number % 1000)))
-    max_bytes = 200 * 1024
-    text, left_out = ever.text(max_bytes=max_bytes)
-    kept = json.loads(text)
-    assert len(kept) == 2000 - left_out > 1450
-    assert max_bytes - 150 < len(text.encode()) <= max_bytes
-    assert min(at for _, _, at in kept.values()) >= (NOW + timedelta(seconds=left_out // 2)).timestamp()
-    next_leader = HighestRevisions()
+def fleet(count):
+    chance, ever = random.Random(count), HighestRevisions()  # noqa: S311
+    for number in range(count):
+        member, at = f"etcd-main-{chance.getrandbits(20):05x}", NOW + timedelta(seconds=number % 5)
+        found = KnownRevision(member, chance.randrange(10**6, 10**9), at, chance.getrandbits(64))
+        ever.learn(str(uuid.UUID(int=chance.getrandbits(128), version=4)), found)
+    return ever
+
+
+def test_the_revisions_of_3000_clusters_reach_the_next_leader():
+    ever, next_leader = fleet(3000), HighestRevisions()
+    text, left_out = ever.text(max_bytes=lease.MAX_BYTES)
     next_leader.take_over(text)
-    assert next_leader.text(max_bytes=max_bytes) == (text, 0)
+    assert (left_out, next_leader) == (0, ever)
+
+
+def test_the_long_uncompressed_text_of_an_earlier_release_is_read():
+    ever = HighestRevisions()
+    ever.take_over(json.dumps({f"uid-{number}": [number, "orders-bbbbb", 1764331200] for number in range(1, 2000)}))
+    assert ever.learn("uid-1999", None).revision == 1999
+
+
+def test_exactly_the_clusters_that_do_not_fit_count_as_unsaved():
+    ever, next_leader = fleet(1000), HighestRevisions()
+    text, left_out = ever.text(max_bytes=40_000)
+    ever.saved(left_out=left_out)
+    next_leader.take_over(text)
+    assert len(text) <= 40_000
+    assert 0 < len(ever.unsaved) == left_out < 500
+    assert not any(next_leader.learn(uid, None) for uid in ever.unsaved)
+    ever.saved(left_out=None)
+    assert len(ever.unsaved) == 1000
+    ever.saved(left_out=0)
+    assert not ever.unsaved
+
+
+def test_a_cluster_whose_revision_is_unsaved_has_a_warning():
+    assert [each.reason for each in warnings(replace(STABLE, revision_unsaved=True))] == ["RevisionNotSaved"]
 
 
 @pytest.mark.parametrize(
@@ -269,6 +300,9 @@ def test_the_most_recent_revisions_are_kept_if_there_is_not_enough_space() -> No
         "300",
         "null",
         "not JSON",
+        "zlib:not Base64",
+        "zlib:AAAA",
+        "zlib:" + base64.b64encode(zlib.compress(b"{" + b" " * 5 * 2**20 + b"}")).decode(),
         '{"one":',
         "[" * 200_000,
         f'{{"one":[{"9" * 5000},"a",1]}}',
