@@ -5,16 +5,21 @@ from __future__ import annotations
 import re
 from datetime import UTC, datetime, timedelta
 
-_DURATION = re.compile(r"(?:([0-9]+)h)?(?:([0-9]+)m)?(?:([0-9]+)s)?")
+SECONDS = {"w": 7 * 86400, "d": 86400, "h": 3600, "m": 60, "s": 1}
+
+
+def seconds_in(text: str) -> int | None:
+    """Return the seconds in a duration such as `90s`, `1h30m` or `4w`; None if `text` isn't a duration."""
+    if not re.fullmatch(r"([0-9]{1,18}[wdhms])+", text):
+        return None
+    return sum(int(number) * SECONDS[unit] for number, unit in re.findall(r"([0-9]+)(.)", text))
 
 
 def duration(text: str) -> timedelta:
     """Return the duration that `1h30m`, `5m` or `90s` stands for. Raises ValueError with a message for users."""
-    found = _DURATION.fullmatch(text)
-    if found is None or not any(found.groups()):
+    if (seconds := seconds_in(text)) is None:
         raise ValueError(f'"{text}" is not a time: use hours, minutes and seconds, for example 1h30m or 90s')
-    hours, minutes, seconds = (int(part or 0) for part in found.groups())
-    return timedelta(hours=hours, minutes=minutes, seconds=seconds)
+    return timedelta(seconds=seconds)
 
 
 def duration_text(time: timedelta) -> str:

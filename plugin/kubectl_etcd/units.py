@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from datetime import datetime
 
+from etcd_operator.api.times import SECONDS, seconds_in
 from kubectl_etcd.errors import PluginError
 
-_SECONDS = {"d": 86400, "h": 3600, "m": 60, "s": 1}
+_LONGEST = 1000 * 365 * SECONDS["d"]  # dates begin with the year 1
 
 
 def span(seconds: float) -> str:
     """Return a duration with its two largest units, such as 3h20m."""
     rest, parts = max(int(seconds), 0), list[str]()
-    for unit, length in _SECONDS.items():
-        number, rest = divmod(rest, length)
+    for unit in "dhms":
+        number, rest = divmod(rest, SECONDS[unit])
         if number or parts:
             parts.append(f"{number}{unit}" if number else "")
     return "".join(parts[:2]) or "0s"
@@ -27,9 +27,10 @@ def age(time: str, now: datetime) -> str:
 
 def seconds_of(text: str) -> int:
     """Return the seconds of a duration such as 90s, 1h30m or 2d. Raises PluginError."""
-    if not re.fullmatch(r"0|([0-9]{1,5}[dhms])+", text):
+    seconds = 0 if text == "0" else seconds_in(text)
+    if seconds is None or seconds > _LONGEST:
         raise PluginError(f'"{text}" is not a duration: write it with units, such as 90s, 1h30m or 2d')
-    return sum(int(number) * _SECONDS[unit] for number, unit in re.findall(r"(\d+)(\w)", text) if unit in _SECONDS)
+    return seconds
 
 
 def count(number: int, noun: str) -> str:

@@ -18,28 +18,25 @@ from etcd_backup.formats.timeline import LONGEST_WINDOW
 from etcd_backup.store.location import Location
 from etcd_backup.text_file import read_lines, read_text
 from etcd_operator.agent_api.untrusted import Limits, load_json
+from etcd_operator.api.times import SECONDS, seconds_in
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from etcd_backup.etcd.members import Access
 
-_UNITS = {"w": 7 * 24 * 3600, "d": 24 * 3600, "h": 3600, "m": 60, "s": 1}
 _ADDRESS = re.compile(r"https?://(\[[0-9A-Fa-f:]+\]|[A-Za-z0-9._-]+)(:[0-9]{1,5})?")
 _PATH = re.compile(r"(/[A-Za-z0-9._-]+)*/?")
 _NO_PATH = re.compile("/?")
 _REGION = re.compile(r"[A-Za-z0-9-]{1,63}")
 _BUCKET = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{1,254}")
-_LONGEST_DURATION = 7000 * 365 * _UNITS["d"]  # times end with the year 9999
+_LONGEST_DURATION = 7000 * 365 * SECONDS["d"]  # times end with the year 9999
 _CONTEXT = Limits(*(limit * 3 // 4 for limit in LIMITS))  # the manifest needs the rest
 
 
 def duration(text: str) -> timedelta:
     """A time such as "90s", "1h30m" or "4w"; raises InputError for anything else, zero included."""
-    parts = re.findall(r"(\d{1,6})([wdhms])", text)
-    if "".join(number + unit for number, unit in parts) != text or not (
-        seconds := sum(int(number) * _UNITS[unit] for number, unit in parts)
-    ):
+    if not (seconds := seconds_in(text)):
         raise InputError(f"{text!r} is not a duration: use a value such as 90s, 1h30m or 4w")
     if seconds > _LONGEST_DURATION:
         raise InputError(f"{text!r} is too long: use a value such as 90s, 1h30m or 4w, or --keep forever")

@@ -23,7 +23,7 @@ from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Compact, DisarmAlarms, Plan, save
 from etcd_operator.plan.state import act, wait, wait_in_queue
 from etcd_operator.record.maintenance import Round, RoundCause, Turn
-from etcd_operator.resources.quantity import quantity
+from etcd_operator.resources.quantity import rounded
 
 if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState, Membership
@@ -114,7 +114,7 @@ def _after_turn(state: ClusterState, running: Round, turn: Turn, freed: int) -> 
         return _finish(state, replace(running, failure=failure))
     pending = tuple(name for name in running.pending if name != turn.member)
     done = replace(running, pending=pending, turn=None, freed=running.freed + freed)
-    return _saving(state, done, f"{turn.member} has freed {_size(freed)}")
+    return _saving(state, done, f"{turn.member} has freed {rounded(freed)}")
 
 
 def _why_not_now(state: ClusterState, running: Round, turn: Turn) -> str | None:
@@ -160,20 +160,12 @@ def _hindrance(state: ClusterState, membership: Membership, cause: RoundCause) -
 
 def _finish(state: ClusterState, running: Round) -> Plan:
     done = replace(running, pending=(), turn=None, finished_at=now(state))
-    result = f"has freed {_size(done.freed)}" if done.freed else "has finished: no member needed it"
+    result = f"has freed {rounded(done.freed)}" if done.freed else "has finished: no member needed it"
     return _saving(state, done, done.failure or f"the defragmentation {result}")
 
 
 def _saving(state: ClusterState, changed: Round, why: str) -> Plan:
     return save(_ACTION, why, replace(state.record, maintenance=replace(state.record.maintenance, round=changed)))
-
-
-def _size(size: int) -> str:
-    return (
-        quantity(size // defragmentation.MEBIBYTE * defragmentation.MEBIBYTE)
-        if size >= defragmentation.MEBIBYTE
-        else f"{size} bytes"
-    )
 
 
 def repair_no_space(state: ClusterState) -> Plan | None:

@@ -109,7 +109,7 @@ def test_a_duration_has_hours_minutes_and_seconds(text: str, seconds: int) -> No
     assert duration(text) == timedelta(seconds=seconds)
 
 
-@pytest.mark.parametrize("text", ["", "5", "5 m", "m5", "5s3m", "1.5h", "-5m", "5M", "5d", "5m\n"])
+@pytest.mark.parametrize("text", ["", "5", "5 m", "m5", "1.5h", "-5m", "5M", "5m\n"])
 def test_the_error_for_an_invalid_duration_says_what_to_write(text: str) -> None:
     with pytest.raises(ValueError, match="is not a time: use hours, minutes and seconds"):
         duration(text)
