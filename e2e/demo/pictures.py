@@ -1,20 +1,31 @@
-"""Draws docs/images/kubectl-etcd-*.svg from real output on the local Kubernetes: `python -m e2e.demo.pictures`."""
+"""Draws the pictures in docs/images from real output on the local Kubernetes: `python -m e2e.demo.pictures`."""
 
 import io
 import re
+import time
+from functools import partial
 
 from rich.console import Console
 from rich.terminal_theme import MONOKAI
 from rich.text import Text
 
 from e2e.cluster import current
+from e2e.demo import preview
+from e2e.support import dashboards
 from e2e.support.clusters import VERSION, EtcdCluster
 from e2e.support.kube import Kind, Kube
 from e2e.support.operator import Operator
 from e2e.support.plugin import ROOT, Plugin
+from e2e.support.prometheus import install_operator
+from e2e.support.service import service
+from e2e.support.stack import Stack
 from e2e.support.store import Store
+from e2e.support.writer import Writer
 
 NAMESPACE = "shop"
+IMAGES = ROOT / "docs" / "images"
+SHOWN, SETTLES = 240, 300
+"""The seconds that the dashboard shows, and those before, in which its rates forget the cluster's start."""
 
 _SVG = """<svg viewBox="0 0 {width} {height}" xmlns="http://www.w3.org/2000/svg">
 <style>
@@ -46,8 +57,18 @@ def _draw(plugin: Plugin, *arguments: str, stdin: str = "") -> None:
     arguments = (*arguments, "-n", NAMESPACE)
     received = plugin.on_terminal(*arguments, stdin=stdin)
     print(screen(received))
-    file = ROOT / "docs" / "images" / f"kubectl-etcd-{arguments[0]}.svg"
-    file.write_text(drawn(" ".join(plugin.command(*arguments)), received))
+    (IMAGES / f"kubectl-etcd-{arguments[0]}.svg").write_text(drawn(" ".join(plugin.command(*arguments)), received))
+
+
+def _draw_dashboard(orders: EtcdCluster, stack: Stack) -> None:
+    stack.scrapes(NAMESPACE, orders.name)
+    with Writer(service(orders), interval=0.05):
+        time.sleep(SETTLES + SHOWN)
+        end = time.time()
+    variables, start = {"namespace": NAMESPACE, "cluster": orders.name}, end - SHOWN
+    answer = partial(dashboards.answer, stack.replica(0), variables=variables, start=start, end=end)
+    dashboard = next(each for each in dashboards.DASHBOARDS if each["uid"] == "etcd-cluster")
+    (IMAGES / "etcd-cluster.svg").write_text(preview.drawn(dashboard, answer, start, end))
 
 
 def main() -> None:
@@ -56,9 +77,11 @@ def main() -> None:
     cluster.start(etcd=[VERSION])
     kube, plugin = Kube(cluster.kubeconfig), Plugin(cluster.kubeconfig)
     Operator.install(cluster, kube)
+    install_operator(cluster, kube)
     kube.create(Kind.NAMESPACE, None, {"metadata": {"name": NAMESPACE}})
     try:
         Store(kube, NAMESPACE).start(cluster)
+        stack = Stack(kube, NAMESPACE).install()
         orders = EtcdCluster(kube, NAMESPACE).apply(backup={"storeName": "prod"}).becomes_healthy()
         _write(orders, 200)
         plugin.run("backup", "orders", "--name=before-migration", "--wait", "-n", NAMESPACE)
@@ -66,6 +89,7 @@ def main() -> None:
         _write(orders, 42)
         _draw(plugin, "status", "orders")
         _draw(plugin, "restore", "orders", "--from-backup", stdin="orders\n")
+        _draw_dashboard(orders, stack)
     finally:
         kube.delete(Kind.NAMESPACE, None, NAMESPACE)
 

@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable, Iterator
 from html import escape
 from itertools import cycle
+from math import ceil, floor
 
 from e2e.support.kube import Json
 
@@ -47,8 +48,12 @@ def _panel(panel: Json, found: list[Json], start: float, end: float) -> Iterator
     if panel["type"] == "stat":
         yield _text(10, 64, _number(float(found[0]["values"][-1][1]), unit), size=30)
     else:
-        top = max(float(value) for series in found for _, value in series["values"]) or 1
-        left, right, upper, lower = 66, width - 10, 36, height - 44
+        top = 1.25 * max((float(value) for series in found for _, value in series["values"]), default=0) or 1
+        left, right, upper, lower = 66, width - 10, 36, height - 56
+        for minute in range(ceil(start / 60), floor(end / 60) + 1):
+            x = left + (right - left) * (minute * 60 - start) / (end - start)
+            yield f'<path d="M{x:.0f} {upper}V{lower}" stroke="#22262b"/>'
+            yield _text(min(round(x) - 14, width - 32), lower + 14, f"{minute // 60 % 24:02}:{minute % 60:02}", size=10)
         for y, value in ((upper, top), (lower, 0)):
             yield f'<path d="M{left} {y}H{right}" stroke="#2c3235"/>'
             yield _text(6, y + 4, _number(value, unit), size=10)
@@ -64,7 +69,7 @@ def _panel(panel: Json, found: list[Json], start: float, end: float) -> Iterator
             yield f'<path d="{path}" fill="none" stroke="{color}" stroke-width="1.5" stroke-linecap="round"/>'
             if number < _LEGEND_ENTRIES:
                 name = _legend(panel["targets"][0]["legendFormat"], series["metric"])
-                yield _text(10 + number % 3 * 126, lower + 20 + number // 3 * 14, name, size=10, color=color)
+                yield _text(10 + number % 3 * 126, lower + 32 + number // 3 * 14, name, size=10, color=color)
     yield "</g>"
 
 

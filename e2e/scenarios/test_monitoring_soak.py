@@ -1,13 +1,10 @@
-"""Half an hour of routine work on a healthy cluster fires no alert. The run also draws the dashboards' previews."""
+"""Half an hour of routine work on a healthy cluster fires no alert."""
 
 import time
-from functools import partial
 from itertools import count
 
 import pytest
 
-from deploy.render import ROOT
-from e2e.support import dashboards, preview
 from e2e.support.backups import back_up
 from e2e.support.clusters import EtcdCluster
 from e2e.support.prometheus import install_operator
@@ -18,7 +15,6 @@ from e2e.support.waiting import eventually
 from e2e.support.writer import Writer
 
 SECONDS = 30 * 60
-PREVIEWS = ROOT / "build" / "dashboards"
 
 
 @pytest.mark.serial
@@ -44,12 +40,6 @@ def test_no_alert_fires_in_half_an_hour_of_rollouts_resizes_backups_and_drains(
         eventually(lambda: [stack.replica(number).query("up") for number in range(2)])  # after the last drain
         end = time.time()
         record_testsuite_property("rounds", turn)
-
-        PREVIEWS.mkdir(parents=True, exist_ok=True)
-        variables = {"namespace": namespace, "cluster": orders.name}
-        answer = partial(dashboards.answer, stack.replica(0), variables=variables, start=start, end=end)
-        for dashboard in dashboards.DASHBOARDS:
-            (PREVIEWS / f"{dashboard['uid']}.svg").write_text(preview.drawn(dashboard, answer, start, end))
 
         for replica in map(stack.replica, range(2)):
             # An alert can only fire if the rules were evaluated, and saw the work.
