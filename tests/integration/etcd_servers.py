@@ -312,6 +312,10 @@ class Server:
         """Kill its process (SIGKILL)."""
         self._running.kill()
 
+    def terminate(self) -> None:
+        """Stop its process as a kubelet does (SIGTERM), and wait until it has ended."""
+        self._running.stop(timeout=int(_DEADLINE))
+
     def exit_code(self) -> int:
         """Return its exit code. Raises AssertionError while it runs."""
         container = self._running
