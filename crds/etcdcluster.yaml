@@ -80,6 +80,17 @@ spec:
                 self.status.inPlace.clusterID == oldSelf.status.clusterID)
               fieldPath: .status
               message: "status.clusterID can't change once it is set: use the previous value"
+            - rule: >-
+                has(oldSelf.status) && has(oldSelf.status.clusterID) && has(oldSelf.status.tls) ||
+                (self.spec.tls.client == 'Off' ? 'Disabled' : self.spec.tls.client) ==
+                (oldSelf.spec.tls.client == 'Off' ? 'Disabled' : oldSelf.spec.tls.client) &&
+                (self.spec.tls.peer in ['Disabled', 'Off']) == (oldSelf.spec.tls.peer in ['Disabled', 'Off']) &&
+                (has(self.spec.tls.allowPlaintext) && self.spec.tls.allowPlaintext) ==
+                (has(oldSelf.spec.tls.allowPlaintext) && oldSelf.spec.tls.allowPlaintext)
+              fieldPath: .spec.tls
+              message: >-
+                the TLS modes can change only once the cluster has started, and the operator has written status.tls:
+                use the previous values of client, peer and allowPlaintext
           properties:
             apiVersion: {type: string}
             kind: {type: string}
@@ -92,11 +103,41 @@ spec:
               # before the defaults of its fields are set.
               x-kubernetes-validations:
                 - rule: >-
-                    (self.tls.client == 'Off' ? 'Disabled' : self.tls.client) ==
-                    (oldSelf.tls.client == 'Off' ? 'Disabled' : oldSelf.tls.client) &&
-                    (self.tls.peer == 'Mutual') == (oldSelf.tls.peer == 'Mutual')
-                  fieldPath: .tls
-                  message: "spec.tls can't be changed: use the previous values of client and peer"
+                    oldSelf.tls.client in ['Mutual', 'Server'] || !(self.tls.client in ['Mutual', 'Server']) ||
+                    has(self.tls.allowPlaintext) && self.tls.allowPlaintext
+                  fieldPath: .tls.client
+                  message: >-
+                    applications without TLS would lose their connections: also set tls.allowPlaintext: true, and remove
+                    it once they use TLS
+                - rule: >-
+                    self.tls.client in ['Mutual', 'Server'] || !(oldSelf.tls.client in ['Mutual', 'Server']) ||
+                    has(oldSelf.tls.allowPlaintext) && oldSelf.tls.allowPlaintext
+                  fieldPath: .tls.client
+                  message: >-
+                    applications with TLS would lose their connections: first set tls.allowPlaintext: true, and move
+                    them to http
+                - rule: >-
+                    !has(self.tls.allowPlaintext) || !self.tls.allowPlaintext || !has(self.service) ||
+                    self.service.type == 'ClusterIP'
+                  fieldPath: .tls.allowPlaintext
+                  message: >-
+                    anyone who can reach the address could connect without a certificate: use service.type: ClusterIP,
+                    or remove allowPlaintext
+                - rule: >-
+                    !has(self.auth) || has(self.auth.tokenKeySecretName) == has(self.auth.tokenSignMethod) &&
+                    has(self.auth.tokenKeySecretName) == has(self.auth.tokenTTL)
+                  fieldPath: .auth
+                  message: set all of tokenKeySecretName, tokenSignMethod and tokenTTL, or none of them
+                - rule: >-
+                    has(oldSelf.auth) && has(oldSelf.auth.tokenKeySecretName) ?
+                    has(self.auth) && has(self.auth.tokenKeySecretName) && has(self.auth.tokenSignMethod) &&
+                    has(self.auth.tokenTTL) && self.auth.tokenKeySecretName == oldSelf.auth.tokenKeySecretName &&
+                    self.auth.tokenSignMethod == oldSelf.auth.tokenSignMethod && self.auth.tokenTTL == oldSelf.auth.tokenTTL :
+                    !has(self.auth) || !has(self.auth.tokenKeySecretName)
+                  fieldPath: .auth
+                  message: >-
+                    all members must issue the same kind of token, so tokenKeySecretName, tokenSignMethod and tokenTTL
+                    can't be added, changed or removed: use the previous values
                 - rule: >-
                     self.tls.client in ['Mutual', 'Server'] ||
                     !(has(self.tls.clientCASecretName) || has(self.tls.serverSecretName) || has(self.tls.extraNames))
@@ -839,17 +880,22 @@ spec:
                       description: |-
                         The TLS mode between applications and etcd. Mutual requires client certificates. Server encrypts
                         connections but requires no client certificate. Disabled (or "Off", in quotes) means plaintext.
-                        The mode can't be changed later.
+                        To change from or to Disabled, use allowPlaintext in between.
                       type: string
                       default: Mutual
                       enum: [Mutual, Server, Disabled, "Off"]
                     peer:
                       description: |-
                         The TLS mode between members. Disabled (or "Off", in quotes) means plaintext without
-                        authentication. The mode can't be changed later.
+                        authentication. A change restarts each member twice.
                       type: string
                       default: Mutual
                       enum: [Mutual, Disabled, "Off"]
+                    allowPlaintext:
+                      description: |-
+                        Whether members also accept clients without TLS on the same port, while applications move from
+                        one protocol to the other. It has no effect if client is Disabled.
+                      type: boolean
                     clientCASecretName:
                       description: |-
                         The name of a kubernetes.io/tls Secret that contains your own CA for signing server and client
@@ -902,6 +948,25 @@ spec:
                       type: string
                       default: Root
                       enum: [Root, None]
+                    tokenKeySecretName:
+                      description: |-
+                        The name of a Secret with a private key in token.key. With it, members issue JWTs instead of
+                        simple tokens. The Secret must have the label etcd-operator.dev/adopt-for with the cluster's
+                        name. The operator copies the key once. The token settings can't be changed later.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
+                    tokenSignMethod:
+                      description: The algorithm that signs the JWTs.
+                      type: string
+                      enum: [RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512]
+                    tokenTTL:
+                      description: How long a JWT is valid, such as 10m.
+                      type: string
+                      maxLength: 20
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,5}(s|m|h))+$') && duration(self) > duration('0s')
+                          message: write a positive duration with the units s, m or h, such as 10m
                 service:
                   description: |-
                     How the client Service is exposed. If this field is unset, the operator preserves your manual
@@ -1497,6 +1562,18 @@ spec:
                       properties:
                         count: {type: integer, format: int64}
                         deletedBy: {type: string, format: date-time, description: The time of the scheduled backup that will delete the last of these backups.}
+                tls:
+                  description: The TLS that is in force. It follows spec.tls in stages that can talk to each other.
+                  type: object
+                  required: [peer, client, announced]
+                  properties:
+                    peer: {type: string, description: "The stage of the peer ports: Disabled, Prepared, Mutual, Auto, Foreign or BothCAs."}
+                    https: {type: array, items: {type: string}, description: The members whose peer port uses https in the stage Prepared.}
+                    client: {type: string, description: The mode of the members' client ports.}
+                    plaintext: {type: boolean, description: Whether the client ports also accept plaintext.}
+                    announced: {type: string, description: The mode that the client Secret and status.endpoints have.}
+                    guest: {type: boolean, description: Whether members run without a quota and periodic hash checks because of an adoption.}
+                    since: {type: string, format: date-time, description: When the mode of the client ports or the announced mode last changed.}
                 certificates:
                   description: The cluster's CAs, and any rotation in progress.
                   type: object

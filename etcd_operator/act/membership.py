@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.etcd.errors import Refusal, RefusedError
 from etcd_operator.etcd.fence import check_lease
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.model import AddLearner, DisarmAlarms, Downgrade, MoveLeader, Promote, Remove
+from etcd_operator.plan.model import AddLearner, DisarmAlarms, Downgrade, MoveLeader, Promote, Remove, UpdatePeerURL
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -42,11 +42,11 @@ class MembershipExecutor:
     async def execute(self, step: EtcdStep) -> None:
         """Carry out `step`. Raises StaleStepError if its preconditions no longer hold, and EtcdError if etcd fails.
 
-        Only the leader can promote a learner or transfer leadership. Any healthy member can add and remove members. The
-        others are asked if the leader doesn't respond or considers a member disconnected, which can last indefinitely
-        after that member was recreated, although they can reach each other (etcd-io/etcd#14523).
+        Only the leader can promote a learner or transfer leadership. Any healthy member can change the list otherwise.
+        The others are asked if the leader doesn't respond or considers a member disconnected, which can last
+        indefinitely after that member was recreated, although they can reach each other (etcd-io/etcd#14523).
         """
-        any_member = isinstance(step, AddLearner | Remove)
+        any_member = isinstance(step, AddLearner | Remove | UpdatePeerURL)
         *first, last = self._answering(or_any=any_member)
         for at in first:
             try:
@@ -66,6 +66,8 @@ class MembershipExecutor:
                 await self.etcd.member_promote(at, step.member_id, within=CHANGE_WITHIN)
             case Remove():
                 await self.etcd.member_remove(at, step.member_id, within=CHANGE_WITHIN)
+            case UpdatePeerURL():
+                await self.etcd.member_update(at, step.member_id, step.url, within=CHANGE_WITHIN)
             case MoveLeader():
                 await self.etcd.move_leader(at, step.member_id, within=CHANGE_WITHIN)
             case Downgrade():

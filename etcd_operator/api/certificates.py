@@ -18,6 +18,9 @@ RETIRE_CA = f"{GROUP}/retire-ca"
 Its value is the ID of the rotation, so it confirms no other.
 """
 
+REQUIRE_CERTIFICATES = f"{GROUP}/require-certificates"
+"""The annotation with which a user confirms that applications have certificates. Its value is `status.tls.since`."""
+
 DEFAULT_CLUSTER_DOMAIN = "cluster.local"
 
 _LABEL = r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?"

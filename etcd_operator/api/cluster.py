@@ -150,6 +150,10 @@ class TLS:
         """Whether every client needs a certificate."""
         return self.client is ClientTLS.MUTUAL and not self.allow_plaintext
 
+    def serves(self, mode: ClientTLS) -> bool:
+        """Return whether a client of this `mode` can connect. A member that asks for no certificate ignores one."""
+        return self.accepts_plaintext if mode is ClientTLS.OFF else self.client in {mode, ClientTLS.SERVER}
+
 
 @dataclass(frozen=True, slots=True)
 class TLSStage:
@@ -157,7 +161,7 @@ class TLSStage:
 
     Members have the mode `client`, and with `plaintext` also accept connections without TLS. Clients are told to use
     `announced`. While `peer` is PREPARED, the members in `https` are MUTUAL already. With `guest`, the others are
-    guests.
+    guests. `since` is when the client port last changed.
     """
 
     peer: PeerTLS
@@ -177,6 +181,16 @@ class TLSStage:
     def is_changing(self) -> bool:
         """Whether the stage lies between two that a spec can ask for."""
         return self.peer not in {PeerTLS.MUTUAL, PeerTLS.OFF} or self.announced is not self.client
+
+    @property
+    def is_mutual(self) -> bool:
+        """Whether members ask for certificates, and the operator and its Pods present one: etcd can know its users."""
+        return self.client is self.announced is ClientTLS.MUTUAL
+
+    @property
+    def of_operator(self) -> ClientTLS:
+        """The mode for which the operator's Secret has the files. They fit members of this stage and the last one."""
+        return self.client if self.announced is ClientTLS.OFF else self.announced
 
 
 @dataclass(frozen=True, slots=True)
@@ -313,6 +327,11 @@ class ClusterSpec:
         """How clients are told to connect: applications, backups and the plugin."""
         return TLS(self.tls_stage.announced, self.tls.peer)
 
+    @property
+    def leaves_mutual(self) -> bool:
+        """Whether the user has asked for a mode in which the operator can't log in."""
+        return self.tls_stage.is_mutual and self.requested_tls.client is not ClientTLS.MUTUAL
+
     def in_stage(self, stage: TLSStage) -> Self:
         """Return the spec with `stage` in force."""
         tls = TLS(stage.client, stage.peer, stage.plaintext, stage.guest, self.tls.jwt)
@@ -390,5 +409,8 @@ class ClusterSpec:
 
 
 def tls_mode(written: str) -> str:
-    """Return the mode. `Disabled` is another name for `Off`, which YAML reads as false unless it has quotes."""
-    return "Off" if written == "Disabled" else written
+    """Return the mode. `Disabled` is another name for `Off`, which YAML reads as false unless it has quotes.
+
+    `Adopted` ends in `Mutual`.
+    """
+    return {"Disabled": "Off", "Adopted": "Mutual"}.get(written, written)

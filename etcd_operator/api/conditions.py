@@ -98,6 +98,7 @@ class Action(Word):
     UPDATE_SECRETS = "UpdateSecrets", "It creates CAs, issues and renews certificates, and updates Secrets."
     SYNC_USERS = "SyncUsers", "It changes etcd's users and roles, or enables or disables authentication."
     UPDATE_CAS = "UpdateCAs", "It renews a CA, or takes a rotation to its next stage."
+    CHANGE_TLS = "ChangeTLS", "It takes the TLS modes to their next stage, or changes a member's peer URL."
     SET_VOLUME_RETENTION = "SetVolumeRetention", "It sets whether Kubernetes deletes the claims with the cluster."
     EXPAND_VOLUMES = "ExpandVolumes", "Kubernetes expands a volume."
     ENABLE_TRAFFIC = "EnableTraffic", "Members receive connections from the Service."
@@ -119,6 +120,7 @@ class Action(Word):
     )
     BACK_UP = "BackUp", "It creates an EtcdBackup, or deletes an old one."
     WAIT_FOR_BACKUP = "WaitForBackup", "An upgrade waits for its backup, or a rotation of the CAs for running ones."
+    WAIT_FOR_APPLICATIONS = "WaitForApplications", "It waits until a user confirms that applications have certificates."
     WAIT_FOR_MEMBERS = "WaitForMembers", "It waits for members that are starting or don't respond."
     WAIT_FOR_NODE = "WaitForNode", "It waits up to `recovery.replaceAfter` for a lost node to come back."
 
@@ -132,6 +134,7 @@ WAITING_ACTIONS = frozenset(
         Action.HIBERNATED,
         Action.WAIT_FOR_MEMBERS,
         Action.WAIT_FOR_NODE,
+        Action.WAIT_FOR_APPLICATIONS,
         Action.WAIT_FOR_BACKUP,
         Action.WAIT_FOR_MAINTENANCE,
     }
@@ -213,6 +216,8 @@ class WarningReason(Word):
     EARLIER_BACKUPS = "EarlierBackups", "The store has backups of an earlier cluster with this name."
     CA_EXPIRING = "CAExpiring", "A CA or a certificate expires soon, and hasn't been renewed."
     CA_ROTATION_WAITING = "CARotationWaiting", "A rotation waits until a user confirms that applications have reloaded."
+    TLS_CHANGE_WAITING = "TLSChangeWaiting", "Members require client certificates only once a user has confirmed it."
+    PLAINTEXT_ALLOWED = "PlaintextAllowed", "Members also accept clients without TLS."
     BACKUPS_LOST = "BackupsLost", "Backups were deleted, changed or archived in the store."
     BACKUP_KEYS_CHANGED = "BackupKeysChanged", "Some backups need a private key of earlier recipients."
     BACKUPS_NOT_PRUNED = "BackupsNotPruned", "The retention couldn't delete all that it should."
@@ -237,7 +242,11 @@ class BlockReason(Word):
     NO_USABLE_VOLUME = "NoUsableVolume", "A restore from volumes finds none that it can use, or waits for one."
     STATUS_LOST = "StatusLost", "The status lacks what the operator saved there."
     CA_UNUSABLE = "CAUnusable", "A CA is gone, expired, damaged, or an old copy."
-    TLS_SECRET_UNUSABLE = "TLSSecretUnusable", "A Secret that `spec.tls` names is missing or invalid."
+    TLS_SECRET_UNUSABLE = "TLSSecretUnusable", "A Secret that `spec.tls` or `spec.auth` names is missing or invalid."
+    TLS_CHANGE_REJECTED = (
+        "TLSChangeRejected",
+        "The requested TLS mode would open the cluster, or lock out the operator.",
+    )
     DATA_LOST = "DataLost", "A member's data is gone, or about to be."
     DATA_ROLLED_BACK = "DataRolledBack", "Members have come back with older data."
     DATA_CORRUPTED = "DataCorrupted", "etcd can't use a member's data."

@@ -165,6 +165,10 @@ class EtcdClient(Protocol):
         """Add a member with this `peer_url`. Returns the new member with its ID."""
         ...
 
+    async def member_update(self, at: Endpoint, member_id: int, peer_url: str, *, within: float) -> None:
+        """Change the peer URL of a voter. Older releases promote a learner with it."""
+        ...
+
     async def member_remove(self, at: Endpoint, member_id: int, *, within: float) -> MemberList:
         """Remove a member permanently. Returns the remaining list."""
         ...

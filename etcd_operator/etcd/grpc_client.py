@@ -75,6 +75,7 @@ _ALARM = _Call("/etcdserverpb.Maintenance/Alarm", rpc_pb2.AlarmResponse, changes
 _MEMBER_LIST = _Call("/etcdserverpb.Cluster/MemberList", rpc_pb2.MemberListResponse)
 _MEMBER_ADD = _Call("/etcdserverpb.Cluster/MemberAdd", rpc_pb2.MemberAddResponse, changes=True)
 _MEMBER_REMOVE = _Call("/etcdserverpb.Cluster/MemberRemove", rpc_pb2.MemberRemoveResponse, changes=True)
+_MEMBER_UPDATE = _Call("/etcdserverpb.Cluster/MemberUpdate", rpc_pb2.MemberUpdateResponse, changes=True)
 _MEMBER_PROMOTE = _Call("/etcdserverpb.Cluster/MemberPromote", rpc_pb2.MemberPromoteResponse, changes=True)
 _RANGE = _Call("/etcdserverpb.KV/Range", rpc_pb2.RangeResponse)
 _COMPACT = _Call("/etcdserverpb.KV/Compact", rpc_pb2.CompactionResponse, changes=True)
@@ -171,6 +172,11 @@ class GrpcEtcdClient:
         reply = await self._change(at, _MEMBER_ADD, request, within=within)
         _require(at, _MEMBER_ADD, reply.header)
         return _member(reply.member)
+
+    async def member_update(self, at: Endpoint, member_id: int, peer_url: str, *, within: float) -> None:
+        """Cluster.MemberUpdate."""
+        request = rpc_pb2.MemberUpdateRequest(ID=member_id, peerURLs=[peer_url])
+        _require(at, _MEMBER_UPDATE, (await self._change(at, _MEMBER_UPDATE, request, within=within)).header)
 
     async def member_remove(self, at: Endpoint, member_id: int, *, within: float) -> MemberList:
         """Cluster.MemberRemove."""

@@ -25,16 +25,18 @@ class Flags:
 
     `skip_peer_client_san` disables the check of a peer's address against its certificate, which fails behind a
     ClusterIP (etcd-behavior.md#tls-and-dns). `corruption_checks` compare a member's data with its peers' data before
-    it serves clients, and at each compaction.
+    it serves clients, and at each compaction. `initial_check` is only the first of these, which raises no alarm.
     """
 
     skip_peer_client_san: str
     corruption_checks: tuple[str, ...]
+    initial_check: str
 
 
 _SINCE_3_6 = Flags(
     skip_peer_client_san="--peer-skip-client-san-verification=true",
     corruption_checks=("--feature-gates=InitialCorruptCheck=true,CompactHashCheck=true",),
+    initial_check="--feature-gates=InitialCorruptCheck=true",
 )
 
 # From `etcd --help` of 3.5.35, 3.6.16 and 3.7.3; 3.7 does not start with any `--experimental-` flag.
@@ -45,6 +47,7 @@ _FLAGS = {
             "--experimental-initial-corrupt-check=true",
             "--experimental-compact-hash-check-enabled=true",
         ),
+        initial_check="--experimental-initial-corrupt-check=true",
     ),
     (3, 6): _SINCE_3_6,
     (3, 7): _SINCE_3_6,

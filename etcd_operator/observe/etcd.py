@@ -19,6 +19,7 @@ from etcd_operator.etcd.errors import (
 from etcd_operator.observation import Etcd, MemberView, Unauthorized, Unknown
 from etcd_operator.resources.names import CLIENT_PORT, METRICS_PORT, Identity, member_host
 from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY, SERVER_NAME
+from etcd_operator.resources.settings import built_with
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable
@@ -85,16 +86,19 @@ def _endpoints(observed: Observation) -> dict[str, Endpoint]:
     """Return the addresses of the Pods, so that neither DNS nor kube-proxy can interfere."""
     cluster = observed.cluster
     identity = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)
-    encrypted, secret = cluster.spec.tls.client is not ClientTLS.OFF, observed.secrets.get(identity.operator_secret)
-    if encrypted and (secret is None or CA_BUNDLE not in secret.data):
-        return {}
+    secret = observed.secrets.get(identity.operator_secret)
+    data = {} if secret is None else secret.data
     endpoints: dict[str, Endpoint] = {}
     for pod in observed.pods.values():
         if pod.ip is None or not pod.running:
             continue
-        tls = None
-        if encrypted and secret is not None:
-            data = secret.data
+        built, tls = built_with(pod, cluster.spec), None
+        # Once a cluster turns TLS off, the operator's Secret has no files, and its last Pods with TLS accept plaintext.
+        if built.client is not ClientTLS.OFF and not (
+            built.allow_plaintext and cluster.spec.tls.client is ClientTLS.OFF
+        ):
+            if CA_BUNDLE not in data:
+                continue
             host = member_host(identity, identity.client_service if SERVER_NAME in data else pod.member)
             tls = Tls(data[CA_BUNDLE], data.get(CERTIFICATE), data.get(KEY), host)
         host = f"[{pod.ip}]" if ":" in pod.ip else pod.ip

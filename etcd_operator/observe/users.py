@@ -19,6 +19,7 @@ from etcd_operator.observe.etcd import DEADLINE
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import PASSWORD_FOR, USER
 from etcd_operator.resources.password import read_password
+from etcd_operator.resources.settings import built_with
 from etcd_operator.resources.users import PASSWORD, ROLE_PREFIX, role_of, secret_of, user_of
 
 if TYPE_CHECKING:
@@ -47,6 +48,8 @@ class UsersReader:
             users = await _users(kube, cluster)
             secrets = {**observed.secrets, **await _unlabelled(kube, observed, users)}
             observed = replace(observed, users=users, secrets=secrets, auth=await self._auth(etcd, observed))
+        elif cluster.spec.leaves_mutual:
+            observed = replace(observed, auth=await self._auth(etcd, observed))
         return observed
 
     def expire(self) -> None:
@@ -84,7 +87,11 @@ def _has_users(observed: Observation) -> bool:
     """Return whether the operator manages users. It goes on without `spec.auth`, so that it can still revoke them."""
     cluster = observed.cluster
     has_some = cluster.auth.managed or any(USER in each.meta.labels for each in observed.secrets.values())
-    return cluster.spec.tls.client is ClientTLS.MUTUAL and (cluster.spec.auth is not None or has_some)
+    if cluster.record.is_guest or not cluster.spec.tls_stage.is_mutual or (cluster.spec.auth is None and not has_some):
+        return False
+    # Authentication would lock the operator out of a member that asks for no certificate.
+    pods = (built_with(pod, cluster.spec) for pod in observed.pods.values())
+    return cluster.auth.managed or all(each.client is ClientTLS.MUTUAL for each in pods)
 
 
 async def _users(kube: Kube, cluster: Cluster) -> tuple[User, ...] | Unknown:

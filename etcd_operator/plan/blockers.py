@@ -11,6 +11,7 @@ from etcd_operator.etcd.quorum import may_remove_dead, needed_to_add, quorum
 from etcd_operator.observation import Cause, Unauthorized, Unknown
 from etcd_operator.plan.facts.bootstrap import may_bootstrap
 from etcd_operator.plan.facts.ca import unusable_cas
+from etcd_operator.plan.facts.copied_keys import copy_blockers
 from etcd_operator.plan.facts.corruption import hash_blockers
 from etcd_operator.plan.facts.defragmentation import space_blockers
 from etcd_operator.plan.facts.images import wrong_images
@@ -22,6 +23,7 @@ from etcd_operator.plan.facts.restore import restore_blockers
 from etcd_operator.plan.facts.rollback import rollback_blockers
 from etcd_operator.plan.facts.rollout import all_fail, not_ready_reason, too_large_database
 from etcd_operator.plan.facts.service import service_blockers
+from etcd_operator.plan.facts.tls import tls_blockers
 from etcd_operator.plan.facts.upgrade_backup import failed_backup, needs_backup
 from etcd_operator.plan.facts.users import auth_blockers
 from etcd_operator.plan.facts.versions import version_blocker
@@ -73,6 +75,8 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
         *rollback_blockers(state),
         *_of_cas(state),
         *own_secret_blockers(state),
+        *copy_blockers(state),
+        *tls_blockers(state),
         *restore_blockers(state),
         *of_membership,
         *_of_members(state),

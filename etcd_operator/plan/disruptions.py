@@ -7,12 +7,13 @@ its own step, which says nothing about two at once. So the first proposal with a
 | --- | --- | --- |
 | 1 | repair_corruption | while the members may have different data, any other change may spread or destroy it |
 | 2 | compare_before_change | the members that stay must be shown to have the data of one that leaves |
-| 3 | reconfigure | a member that is lost or joining leaves the cluster with less failure tolerance until it is done |
-| 4 | prepare_downgrade | no member may start with the lower version before the data is converted |
-| 5 | repair_no_space | clients can't write |
-| 6 | restart_next | changed settings and defragmentation can wait |
-| 7 | await_round | it only reports |
-| 8 | compare_hashes | a routine comparison pauses writes, so it runs when nothing else does |
+| 3 | update_peer_url | no member can dial one that listens on another scheme than etcd lists |
+| 4 | reconfigure | a member that is lost or joining leaves the cluster with less failure tolerance until it is done |
+| 5 | prepare_downgrade | no member may start with the lower version before the data is converted |
+| 6 | repair_no_space | clients can't write |
+| 7 | restart_next | changed settings and defragmentation can wait |
+| 8 | await_round | it only reports |
+| 9 | compare_hashes | a routine comparison pauses writes, so it runs when nothing else does |
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from etcd_operator.plan.rules.corruption import compare_before_change, compare_h
 from etcd_operator.plan.rules.defragmentation import await_round, repair_no_space
 from etcd_operator.plan.rules.reconfiguration import reconfigure
 from etcd_operator.plan.rules.rollout import restart_next
+from etcd_operator.plan.rules.tls import update_peer_url
 from etcd_operator.plan.rules.versions import prepare_downgrade
 
 if TYPE_CHECKING:
@@ -34,6 +36,7 @@ if TYPE_CHECKING:
 DISRUPTIONS: tuple[Callable[[ClusterState], Plan | None], ...] = (
     repair_corruption,
     compare_before_change,
+    update_peer_url,
     reconfigure,
     prepare_downgrade,
     repair_no_space,

@@ -31,6 +31,7 @@ class Emergency(Enum):
     RESTORE_STARTING = "an EtcdRestore is starting the restored members"
     FIRST_RESTORE = "the cluster is being restored"
     ROTATION = "another rotation of the CA has to finish first"
+    TLS_CHANGE = "the change of the TLS modes has to finish first"
 
 
 class Operation(Enum):
@@ -41,7 +42,7 @@ class Operation(Enum):
     REBALANCE = "Move a member to spread the members better"
     REMOVE_FAILED = "Remove a learner, or a lost or damaged member"
     CONVERT_DATA = "Compact, or convert the data for a downgrade"
-    ADMINISTER = "Move leadership, compare hashes, clear alarms, change users"
+    ADMINISTER = "Move leadership, correct a peer URL, compare hashes, clear alarms, change users"
     DELETE_CLAIM = "Delete a claim with data"
     BACK_UP = "Take or delete a backup"
     STREAM = "Upload the change stream"
@@ -50,6 +51,7 @@ class Operation(Enum):
     ADMIT_SUSPECT = "Send clients to a member that was outvoted or not compared"
     ROTATE = "Start the rotation of a CA"
     ROTATE_AGAIN = "Replace the keys of an unfinished rotation"
+    CHANGE_TLS = "Take the TLS modes to their next stage"
 
 
 _SPREADS_DAMAGE = frozenset(
@@ -61,10 +63,18 @@ _SPREADS_DAMAGE = frozenset(
         Operation.DELETE_CLAIM,
         Operation.ADMIT_SUSPECT,
         Operation.REVERT,
+        Operation.CHANGE_TLS,
     }
 )
 _NEEDS_A_CLUSTER = frozenset(
-    {Operation.BACK_UP, Operation.STREAM, Operation.REVERT, Operation.ADMIT_CLIENTS, Operation.ROTATE}
+    {
+        Operation.BACK_UP,
+        Operation.STREAM,
+        Operation.REVERT,
+        Operation.ADMIT_CLIENTS,
+        Operation.ROTATE,
+        Operation.CHANGE_TLS,
+    }
 )
 
 FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
@@ -74,12 +84,16 @@ FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
     # A backup compares its source with another member, and one member may stay in doubt for days.
     Emergency.DATA_IN_DOUBT: _SPREADS_DAMAGE,
     # The restore would drop what a revert writes.
-    Emergency.RESTORE_PREPARING: frozenset({Operation.ROTATE, Operation.REVERT, Operation.REBALANCE}),
+    Emergency.RESTORE_PREPARING: frozenset(
+        {Operation.ROTATE, Operation.REVERT, Operation.REBALANCE, Operation.CHANGE_TLS}
+    ),
     Emergency.RESTORE_STOPPED: frozenset(Operation),
     Emergency.RESTORE_STARTING: _NEEDS_A_CLUSTER | {Operation.REBALANCE, Operation.DELETE_CLAIM},
     Emergency.FIRST_RESTORE: _NEEDS_A_CLUSTER | {Operation.REBALANCE},
     # A rotation may wait months for its confirmation, so repairs and backups go on.
-    Emergency.ROTATION: frozenset({Operation.ROTATE_AGAIN}),
+    Emergency.ROTATION: frozenset({Operation.ROTATE_AGAIN, Operation.CHANGE_TLS}),
+    # A rotation ends with handshakes, which a port without TLS can't answer.
+    Emergency.TLS_CHANGE: frozenset({Operation.ROTATE}),
 }
 
 _OF_PHASE = {InPlacePhase.PREPARING: Emergency.RESTORE_PREPARING, InPlacePhase.STARTING: Emergency.RESTORE_STARTING}
@@ -100,7 +114,7 @@ def recorded_emergencies(record: MembershipRecord) -> Iterator[Emergency]:
 
 
 def emergencies(state: ClusterState) -> Iterator[Emergency]:
-    """Yield the current emergencies, some of them twice. None of them depends on the spec."""
+    """Yield the current emergencies, some of them twice. None of them depends on what a user asks for."""
     yield from recorded_emergencies(state.record)
     if not BY_HASH.isdisjoint(state.saved_states.values()):
         yield Emergency.DATA_DIFFERS
@@ -111,6 +125,8 @@ def emergencies(state: ClusterState) -> Iterator[Emergency]:
         yield Emergency.RESTORE_PREPARING
     if any(ca.rotation for ca in state.cas.intact.values()):
         yield Emergency.ROTATION
+    if state.spec.tls_stage.is_changing:
+        yield Emergency.TLS_CHANGE
 
 
 def forbidding(current: Iterable[Emergency], *operations: Operation) -> Emergency | None:

@@ -184,6 +184,16 @@ class Remove:
 
 
 @dataclass(frozen=True, slots=True)
+class UpdatePeerURL:
+    """Change the URL at which the others dial a voter."""
+
+    member: str
+    member_id: int
+    url: str
+    why: str
+
+
+@dataclass(frozen=True, slots=True)
 class MoveLeader:
     """Transfer leadership to `member`."""
 
@@ -237,7 +247,7 @@ class CompareHashes:
 
 MembershipChange = AddLearner | Promote | Remove
 
-EtcdStep = MembershipChange | MoveLeader | Downgrade | DisarmAlarms
+EtcdStep = MembershipChange | UpdatePeerURL | MoveLeader | Downgrade | DisarmAlarms
 
 LongStep = Compact | CompareHashes
 """These may take minutes, so they continue beside later reconciles."""

@@ -29,6 +29,7 @@ from etcd_operator.plan.model import (
     Promote,
     Remove,
     Step,
+    UpdatePeerURL,
     WriteSecret,
 )
 from etcd_operator.resources.ca_change import Start
@@ -61,7 +62,7 @@ def operations(state: ClusterState, step: Step) -> tuple[Operation, ...]:  # noq
             return (Operation.REMOVE_FAILED if _has_failed(state, step.member) else Operation.CHANGE_MEMBERS,)
         case Compact() | Downgrade():
             return (Operation.CONVERT_DATA,)
-        case MoveLeader() | CompareHashes() | DisarmAlarms() | ChangeAuth():
+        case UpdatePeerURL() | MoveLeader() | CompareHashes() | DisarmAlarms() | ChangeAuth():
             return (Operation.ADMINISTER,)
         case _:
             assert_never(step)
@@ -70,7 +71,7 @@ def operations(state: ClusterState, step: Step) -> tuple[Operation, ...]:  # noq
 def disrupts(state: ClusterState, step: Step) -> bool:
     """Return whether the step is only safe alone: it changes etcd's members, leader or format, or stops a voter."""
     match step:
-        case AddLearner() | Promote() | Remove() | MoveLeader() | Downgrade():
+        case AddLearner() | Promote() | Remove() | UpdatePeerURL() | MoveLeader() | Downgrade():
             return True
         case Patch() | Delete():
             return Operation.RESTART in operations(state, step)

@@ -22,28 +22,29 @@ next reconcile can act on it.
 | 13 | rebalance | a new member that has found no better place is given up before it joins |
 | 14 | select_members | who joins and who is removed is saved before the first step for it |
 | 15 | set_version | the version of new Pods is saved before one is created |
-| 16 | forget_abandoned | it only ends a warning |
-| 17 | record_hashes | a damaged member is named before it is removed |
-| 18 | advance_round | the next member to defragment is saved before its Pod is deleted |
+| 16 | change_tls | Pods and Secrets are built only from a TLS stage that is saved |
+| 17 | forget_abandoned | it only ends a warning |
+| 18 | record_hashes | a damaged member is named before it is removed |
+| 19 | advance_round | the next member to defragment is saved before its Pod is deleted |
 
 Otherwise these rules act together. A step that Kubernetes rejects for one of them doesn't stop the others. Each looks
 only at what was observed, and none relies on another one's step in the same plan.
 
 | priority | rule | what it waits for |
 | --- | --- | --- |
-| 19 | clean_up | etcd no longer lists the member |
-| 20 | apply_objects | nothing |
-| 21 | write_secrets | the CA of each certificate |
-| 22 | set_claim_owner | nothing |
-| 23 | expand_volumes | the previous volume |
-| 24 | restore_first_member | the claim of the member |
-| 25 | disarm_alarms | a leader |
-| 26 | sync_users | the Secret of each user |
-| 27 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
-| 28 | ensure_pods | the Service, Secret and claim of the member |
-| 29 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
-| 30 | back_up | nothing: Jobs take the backups |
-| 31 | retire_volumes | a claim of the restored cluster is labelled with its ID |
+| 20 | clean_up | etcd no longer lists the member |
+| 21 | apply_objects | nothing |
+| 22 | write_secrets | the CA of each certificate |
+| 23 | set_claim_owner | nothing |
+| 24 | expand_volumes | the previous volume |
+| 25 | restore_first_member | the claim of the member |
+| 26 | disarm_alarms | a leader |
+| 27 | sync_users | the Secret of each user |
+| 28 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
+| 29 | ensure_pods | the Service, Secret and claim of the member |
+| 30 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
+| 31 | back_up | nothing: Jobs take the backups |
+| 32 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
 Beside them, CAs are renewed. update_cas rotates them only if no step affects a Secret or a member.
 
@@ -97,11 +98,13 @@ from etcd_operator.plan.rules.restore import (
 )
 from etcd_operator.plan.rules.retired import forget_abandoned, retire_volumes
 from etcd_operator.plan.rules.stream import with_stream
+from etcd_operator.plan.rules.tls import advance_tls, await_tls
 from etcd_operator.plan.rules.users import next_auth_record, sync_users
 from etcd_operator.plan.rules.versions import set_version
 from etcd_operator.plan.sizing import with_sizing
 from etcd_operator.plan.stalls import with_stall
 from etcd_operator.plan.state import ClusterState
+from etcd_operator.plan.tls import with_tls_stage
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -130,6 +133,12 @@ def update_cas(state: ClusterState) -> Plan | None:
     """Renew or rotate the CAs. The copy of the client CA is updated first, so it is never two stages behind."""
     decision = change_cas(state)
     return decision and (keep_client_ca(state) or decision)
+
+
+def change_tls(state: ClusterState) -> Plan | None:
+    """Save the next TLS stage. The Secrets are updated first, so they are never two stages behind."""
+    decision = advance_tls(state)
+    return None if decision is None or write_secrets(state) else decision
 
 
 def disrupt(state: ClusterState) -> Plan | None:
@@ -164,6 +173,7 @@ ALONE: tuple[Callable[[ClusterState], Plan | None], ...] = (
     rebalance,
     select_members,
     set_version,
+    change_tls,
     forget_abandoned,
     record_hashes,
     advance_round,
@@ -187,8 +197,8 @@ TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
 
 
 def with_choices(observed: Observation) -> Observation:
-    """Return `observed` with the sizing and the images that are in force from now on. `plan` relies on them."""
-    return with_sizing(with_pins(observed))
+    """Return `observed` with the sizing, images and TLS that are in force from now on. `plan` relies on them."""
+    return with_sizing(with_pins(with_tls_stage(observed)))
 
 
 def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -> Plan:
@@ -222,6 +232,8 @@ def _manage(state: ClusterState) -> Plan:
         return replace(combined(state, decisions), blocked=against)
     if against:
         return Plan(Action.BLOCKED, against[0].message, state.record, blocked=against, requeue_after=REQUEUE_STABLE)
-    return wait_for_members(state) or Plan(
-        Action.STABLE, "the cluster matches its spec", state.record, requeue_after=REQUEUE_STABLE
+    return (
+        wait_for_members(state)
+        or await_tls(state)
+        or Plan(Action.STABLE, "the cluster matches its spec", state.record, requeue_after=REQUEUE_STABLE)
     )

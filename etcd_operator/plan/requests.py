@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.plan.facts import defragmentation
 from etcd_operator.plan.facts.replacement import requested_member
+from etcd_operator.plan.facts.tls import CHANGE_MODES, held_by, moves
 from etcd_operator.plan.facts.volumes import volume_replacement_reason
 from etcd_operator.plan.holds import Operation, emergencies, hold
 from etcd_operator.plan.model import Blocker, Plan
@@ -31,6 +32,9 @@ def with_waiting_requests(state: ClusterState, plan: Plan) -> Plan:
         for what, needed in (*_of_cas(state), *(() if state.record.is_fenced else _of_members(state)))
         if (emergency := hold(state, *needed))
     )
+    # The modes of an adoption are no request: they change when it ends.
+    if moves(state) and not state.record.is_guest and (reason := held_by(state)):
+        waiting += (Blocker(CHANGE_MODES, BlockReason.ON_HOLD, reason.value),)
     if waiting and plan.action is Action.STABLE:
         plan = replace(plan, action=Action.BLOCKED, message=waiting[0].message)
     return replace(plan, blocked=(*plan.blocked, *waiting))

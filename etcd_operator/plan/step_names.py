@@ -13,6 +13,7 @@ _VERBS = {
     "KeepCA": "write",
     "WriteSecret": "write",
     "AddLearner": "add learner",
+    "UpdatePeerURL": "change the peer URL of",
     "MoveLeader": "transfer leadership to",
     "Downgrade": "change the downgrade on",
     "DisarmAlarms": "clear the alarms on",

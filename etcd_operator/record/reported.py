@@ -23,7 +23,8 @@ class Reported:
     whether the CRD of 0.1.0 has removed fields from it, so that the results of comparing hashes can't be saved.
 
     `has_stream` is whether the Pod of a change stream may exist. While that doesn't report, `streamed` has the last
-    revision that is known to be in the store, by the epoch of the record; 0 if only a window is known.
+    revision that is known to be in the store, by the epoch of the record; 0 if only a window is known. `has_tls` is
+    whether the TLS stage is saved.
     """
 
     revision: int
@@ -36,6 +37,7 @@ class Reported:
     drops_fields: bool
     has_stream: bool
     streamed: Mapping[str, int]
+    has_tls: bool
 
     def unchanged_since(self, action: str, message: str, now: datetime) -> datetime:
         """Return since when the status has shown this plan; `now` if it shows another one."""
@@ -56,5 +58,6 @@ def read_reported(status: Json) -> Reported:
         plan_since=datetime.fromisoformat(plan["unchangedSince"]) if "unchangedSince" in plan else None,
         drops_fields="plan" in status and "sizing" not in status,
         has_stream=bool(stream),
+        has_tls="tls" in status,
         streamed={stream["last"]["epoch"]: stream["last"].get("revision", 0)} if "last" in stream else {},
     )

@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.certificates import REQUIRE_CERTIFICATES
 from etcd_operator.api.cluster import ClientTLS, PeerTLS, TLSStage, tls_mode
 from etcd_operator.api.times import timestamp
 
@@ -34,13 +35,42 @@ def stage_status(stage: TLSStage) -> Json:
     """Return `stage` as `status.tls`."""
     modes = {"peer": stage.peer, "client": stage.client, "announced": stage.announced}
     fields: Json = {
-        **{name: "Disabled" if mode == "Off" else str(mode) for name, mode in modes.items()},
+        **{name: _written(mode) for name, mode in modes.items()},
         "plaintext": stage.plaintext,
         "https": list(stage.https),
         "guest": stage.guest,
         "since": stage.since and timestamp(stage.since),
     }
     return {name: value for name, value in fields.items() if value}
+
+
+def _written(mode: str) -> str:
+    return "Disabled" if mode == "Off" else str(mode)
+
+
+def described(before: TLSStage, after: TLSStage) -> str:
+    """Return what changes between two neighboring stages."""
+    if before.peer is not after.peer:
+        return f"the members' peer ports enter the stage {_written(after.peer)}"
+    if added := sorted({*after.https} - {*before.https}):
+        return f"the peer port of {added[0]} changes to https"
+    if before.https != after.https:
+        return f"the peer port of {', '.join(sorted({*before.https} - {*after.https}))} changes to http"
+    if before.announced is not after.announced:
+        return f"clients are told to use the mode {_written(after.announced)}"
+    return f"the members' client ports get the mode {_written(after.client)}{', and plaintext' * after.plaintext}"
+
+
+def confirmation_id(stage: TLSStage) -> str:
+    """Return the value of the annotation that confirms this stage, and no earlier one."""
+    return "true" if stage.since is None else timestamp(stage.since)
+
+
+def awaits_certificates(spec: ClusterSpec, annotations: Mapping[str, str]) -> bool:
+    """Return whether members will require client certificates as soon as a user confirms it."""
+    stage = spec.tls_stage
+    is_due = stage.client is ClientTLS.SERVER and stage.announced is spec.requested_tls.client is ClientTLS.MUTUAL
+    return is_due and annotations.get(REQUIRE_CERTIFICATES) != confirmation_id(stage)
 
 
 def first_stage(spec: ClusterSpec, peer: PeerTLS) -> TLSStage:

@@ -16,6 +16,7 @@ from etcd_operator.resources.trust import CLIENT, PEER, generation_key
 if TYPE_CHECKING:
     from datetime import datetime
 
+    from etcd_operator.api.cluster import TLS
     from etcd_operator.observation import Observation
     from etcd_operator.observation.certificates import Authority
 
@@ -43,10 +44,15 @@ class Authorities:
 
 
 def ca_names(observed: Observation) -> dict[str, str]:
-    """Return the Secrets of the CAs that the cluster needs, by `PEER` and `CLIENT`."""
+    """Return the Secrets of the CAs that the cluster needs now or for the requested modes, by `PEER` and `CLIENT`."""
     cluster = observed.cluster
-    identity, tls = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), cluster.spec.tls
-    peer = {PEER: identity.peer_ca_secret} if tls.peer is PeerTLS.MUTUAL else {}
+    identity = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)
+    return cas_of(identity, cluster.spec.tls) | cas_of(identity, cluster.spec.requested_tls)
+
+
+def cas_of(identity: Identity, tls: TLS) -> dict[str, str]:
+    """Return the Secrets of the CAs that a member with `tls` needs, by `PEER` and `CLIENT`."""
+    peer = {} if tls.peer is PeerTLS.OFF else {PEER: identity.peer_ca_secret}
     return peer if tls.client is ClientTLS.OFF else {**peer, CLIENT: identity.client_ca_secret}
 
 

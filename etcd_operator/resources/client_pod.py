@@ -58,15 +58,15 @@ def beside_members(identity: Identity, spec: ClusterSpec) -> Json:
 
 def client_scheme(spec: ClusterSpec) -> str:
     """Return the scheme of the members' client URLs."""
-    return "http" if spec.tls.client is ClientTLS.OFF else "https"
+    return "http" if spec.announced_tls.client is ClientTLS.OFF else "https"
 
 
 def tls_arguments(identity: Identity, cluster: Cluster) -> Iterator[str]:
     """Yield the agent's options for the operator's certificate."""
-    tls = cluster.spec.tls.client
+    tls = cluster.spec.announced_tls.client
     if tls is not ClientTLS.OFF:
         yield f"--cacert={_TLS}/{CA_BUNDLE}"
-    if cluster.reported.has_server_name:
+    if tls is not ClientTLS.OFF and cluster.reported.has_server_name:
         yield f"--server-name={identity.client_service}.{identity.namespace}.svc"
     if tls is ClientTLS.MUTUAL:
         yield from (f"--cert={_TLS}/{CERTIFICATE}", f"--key={_TLS}/{KEY}")
@@ -74,10 +74,10 @@ def tls_arguments(identity: Identity, cluster: Cluster) -> Iterator[str]:
 
 def tls_mounts(spec: ClusterSpec) -> tuple[Json, ...]:
     """Return the mount of the files that `tls_arguments` names."""
-    return () if spec.tls.client is ClientTLS.OFF else ({"name": "tls", "mountPath": _TLS, "readOnly": True},)
+    return () if spec.announced_tls.client is ClientTLS.OFF else ({"name": "tls", "mountPath": _TLS, "readOnly": True},)
 
 
 def tls_volumes(identity: Identity, spec: ClusterSpec) -> tuple[Json, ...]:
     """Return the volume for `tls_mounts`."""
     secret = {"secretName": identity.operator_secret, "defaultMode": 0o440}
-    return () if spec.tls.client is ClientTLS.OFF else ({"name": "tls", "secret": secret},)
+    return () if spec.announced_tls.client is ClientTLS.OFF else ({"name": "tls", "secret": secret},)

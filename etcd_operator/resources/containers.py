@@ -6,14 +6,14 @@ from dataclasses import dataclass
 from math import ceil
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.cluster import PeerTLS
 from etcd_operator.resources.flags import DATA_DIR, TLS_DIR, arguments
-from etcd_operator.resources.member_volumes import PEER_FILES, needs_peer_certificate, tls_files
+from etcd_operator.resources.member_volumes import PEER_FILES, dial_files, needs_peer_certificate, tls_files
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED, CLIENT_PORT, METRICS_PORT, PEER_PORT, peer_url
 from etcd_operator.resources.quantity import amount
 from etcd_operator.resources.secret import (
     INITIAL_CLUSTER,
     MINIMUM_REVISION,
-    PEER_CA,
     PEER_CERTIFICATE,
     PEER_KEY,
 )
@@ -130,7 +130,10 @@ def start_check_container(
 
 
 def _peer_arguments(identity: Identity, tls: TLS, member: str, start: FirstStart | Restart) -> Iterator[str]:
-    """Yield the arguments with which a first start asks the other members."""
+    """Yield the arguments about peers: how etcd finds its certificate, and how a first start asks the others."""
+    if tls.peer is PeerTLS.AUTO:  # without the links, etcd generates a certificate that the next stage rejects
+        yield f"--auto-tls-cert-file={TLS_DIR}/{PEER_CERTIFICATE}"
+        yield f"--auto-tls-key-file={TLS_DIR}/{PEER_KEY}"
     if isinstance(start, Restart):
         return
     if start.state is InitialClusterState.EXISTING:
@@ -141,9 +144,10 @@ def _peer_arguments(identity: Identity, tls: TLS, member: str, start: FirstStart
     if start.cluster_id is not None:
         yield f"--cluster-id={start.cluster_id:x}"
     if needs_peer_certificate(tls, start):
-        yield f"--peer-cert-file={TLS_DIR}/{PEER_CERTIFICATE}"
-        yield f"--peer-key-file={TLS_DIR}/{PEER_KEY}"
-        yield f"--peer-trusted-ca-file={TLS_DIR}/{PEER_CA}"
+        certificate, key, ca = dial_files(tls)
+        yield f"--peer-cert-file={TLS_DIR}/{certificate}"
+        yield f"--peer-key-file={TLS_DIR}/{key}"
+        yield "--peer-unverified" if tls.peer is PeerTLS.AUTO else f"--peer-trusted-ca-file={TLS_DIR}/{ca}"
 
 
 def etcd_container(identity: Identity, spec: ClusterSpec, member: str, start: FirstStart | Restart) -> Json:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.cluster import ClientTLS, PeerTLS
 from etcd_operator.etcd.versions import flags_of, parse_version
+from etcd_operator.resources.member_volumes import dial_files
 from etcd_operator.resources.names import (
     BOOTSTRAP_DISABLED,
     CLIENT_PORT,
@@ -18,11 +20,11 @@ from etcd_operator.resources.secret import (
     CLIENT_CA,
     GATEWAY_CERTIFICATE,
     GATEWAY_KEY,
-    PEER_CA,
-    PEER_CERTIFICATE,
-    PEER_KEY,
     SERVER_CERTIFICATE,
     SERVER_KEY,
+    SOURCE_CERTIFICATE,
+    SOURCE_KEY,
+    TOKEN_KEY,
 )
 from etcd_operator.resources.start import FirstStart, InitialClusterState, Restart
 from etcd_operator.resources.tuning import tuning
@@ -57,16 +59,29 @@ def _arguments(identity: Identity, spec: ClusterSpec, member: str, start: FirstS
     yield from _settings(spec)
     yield from _client_tls(spec.tls.client)
     yield from _peer_tls(spec)
-    yield from flags_of(parse_version(spec.version)).corruption_checks
-    yield from (f"--{name}={value}" for name, value in sorted(spec.etcd.extra_args.items()))
+    if (jwt := spec.tls.jwt) is not None:
+        yield f"--auth-token=jwt,priv-key={TLS_DIR}/{TOKEN_KEY},sign-method={jwt.sign_method},ttl={jwt.ttl}"
+    yield from corruption_checks(spec)
+    for name, value in sorted(spec.etcd.extra_args.items()):
+        if not (spec.tls.guest and name.removeprefix("experimental-") == "corrupt-check-time"):
+            yield f"--{name}={value}"
+
+
+def corruption_checks(spec: ClusterSpec) -> tuple[str, ...]:
+    """Return the flags for etcd's own checks. A guest has only the initial one: the others raise an alarm for all."""
+    flags = flags_of(parse_version(spec.version))
+    return (flags.initial_check,) if spec.tls.guest else flags.corruption_checks
 
 
 def _addresses(identity: Identity, tls: TLS, member: str) -> Iterator[str]:
     # Clients that follow the member list also use the client Service, which only selects members that may serve.
-    advertised_peer, advertised_client = peer_url(identity, member, tls), cluster_endpoint(identity, tls)
+    # They are told to use plaintext as long as it works, because not all of them have certificates.
+    advertised = replace(tls, client=ClientTLS.OFF) if tls.allow_plaintext else tls
+    advertised_peer, advertised_client = peer_url(identity, member, tls), cluster_endpoint(identity, advertised)
+    schemes = ("http", "https") if tls.allow_plaintext else (_scheme(advertised_client),)
     yield f"--listen-peer-urls={_scheme(advertised_peer)}://{EVERY_ADDRESS}:{PEER_PORT}"
     yield f"--initial-advertise-peer-urls={advertised_peer}"
-    yield f"--listen-client-urls={_scheme(advertised_client)}://{EVERY_ADDRESS}:{CLIENT_PORT}"
+    yield f"--listen-client-urls={','.join(f'{each}://{EVERY_ADDRESS}:{CLIENT_PORT}' for each in schemes)}"
     yield f"--advertise-client-urls={advertised_client}"
     yield f"--listen-metrics-urls=http://{EVERY_ADDRESS}:{METRICS_PORT}"
 
@@ -87,7 +102,8 @@ def _identity(identity: Identity, start: FirstStart | Restart) -> Iterator[str]:
 
 def _settings(spec: ClusterSpec) -> Iterator[str]:
     etcd = tuning(spec)
-    yield f"--quota-backend-bytes={etcd.quota}"
+    # A full quota of any member stops the writes of all, and ours may be larger than the other members' files.
+    yield f"--quota-backend-bytes={-1 if spec.tls.guest else etcd.quota}"
     yield f"--auto-compaction-mode={etcd.compaction_mode.lower()}"
     yield f"--auto-compaction-retention={etcd.compaction_retention}"
     yield f"--snapshot-count={etcd.snapshot_count}"
@@ -114,9 +130,17 @@ def gateway_arguments() -> tuple[str, ...]:
 def _peer_tls(spec: ClusterSpec) -> Iterator[str]:
     if spec.tls.peer is PeerTLS.OFF:
         return
-    yield f"--peer-cert-file={TLS_DIR}/{PEER_CERTIFICATE}"
-    yield f"--peer-key-file={TLS_DIR}/{PEER_KEY}"
-    yield f"--peer-trusted-ca-file={TLS_DIR}/{PEER_CA}"
+    if spec.tls.peer is PeerTLS.AUTO:  # it finds our certificate through the links of the start check
+        yield "--peer-auto-tls=true"
+        return
+    certificate, key, ca = dial_files(spec.tls)
+    if spec.tls.peer is PeerTLS.FOREIGN:  # the others check a dialer's address against the names in its certificate
+        yield f"--peer-client-cert-file={TLS_DIR}/{certificate}"
+        yield f"--peer-client-key-file={TLS_DIR}/{key}"
+        certificate, key = SOURCE_CERTIFICATE, SOURCE_KEY
+    yield f"--peer-cert-file={TLS_DIR}/{certificate}"
+    yield f"--peer-key-file={TLS_DIR}/{key}"
+    yield f"--peer-trusted-ca-file={TLS_DIR}/{ca}"
     yield "--peer-client-cert-auth=true"
     yield flags_of(parse_version(spec.version)).skip_peer_client_san
 

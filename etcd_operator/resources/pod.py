@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import GROUP
+from etcd_operator.api.cluster import PeerTLS
 from etcd_operator.resources.containers import (
     ETCD_CONTAINER,
     INITIAL_CLUSTER_VARIABLE,
@@ -75,7 +76,7 @@ def member_pod(
     them. `trust` comes from the member's Secret.
     """
     body = _body(identity, spec, member, start, start_check)
-    add_trust(body, trust)
+    add_trust(body, trust.within(spec.tls))
     body["metadata"]["annotations"][APPLIED_SETTINGS] = applied_settings(spec)
     for name in {VERSION_CONTAINER, START_CHECK_CONTAINER} - {each["name"] for each in body["spec"]["initContainers"]}:
         for prefix in CONTAINER_ANNOTATIONS:
@@ -111,7 +112,7 @@ def users_entries(entries: dict[str, str]) -> dict[str, str]:
 def _spec(
     identity: Identity, spec: ClusterSpec, member: str, start: FirstStart | Restart, start_check: OperatorImage
 ) -> Json:
-    has_start_check = isinstance(start, FirstStart) or start.check_volume
+    has_start_check = isinstance(start, FirstStart) or start.check_volume or spec.tls.peer is PeerTLS.AUTO
     checks = [start_check_container(identity, spec, member, start, start_check)] if has_start_check else []
     secrets = (*spec.image.pull_secrets, *start_check.pull_secrets)
     # etcd's files have the mode 0600. Another user can read them only after the kubelet has opened them to the group.

@@ -19,6 +19,24 @@ SERVER_CERTIFICATE, SERVER_KEY, CLIENT_CA = "server.crt", "server.key", "client-
 GATEWAY_CERTIFICATE, GATEWAY_KEY = "gateway.crt", "gateway.key"
 """With these, etcd's HTTP gateway connects to its own member, which wouldn't accept a user's server certificate."""
 
+SOURCE_CERTIFICATE, SOURCE_KEY, SOURCE_CA = "source-peer.crt", "source-peer.key", "source-ca.crt"
+DIAL_CERTIFICATE, DIAL_KEY = "source-dial.crt", "source-dial.key"
+
+SOURCE_FILES = {
+    SOURCE_CERTIFICATE: "tls.crt",
+    SOURCE_KEY: "tls.key",
+    SOURCE_CA: "ca.crt",
+    DIAL_CERTIFICATE: "dial.crt",
+    DIAL_KEY: "dial.key",
+}
+"""The peer certificates of another cluster's CA, with their keys in the user's Secret."""
+
+BOTH_CAS = "both-cas.crt"
+"""In a member's Secret: our CA for peers, and that of the other cluster."""
+
+TOKEN_KEY = "token.key"  # noqa: S105 - the name of a key in a Secret
+"""The private key with which members sign tokens."""
+
 SERVER_NAME = "server-name"
 """In the operator's Secret: the name to verify if all members may serve the same certificate."""
 

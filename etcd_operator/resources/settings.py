@@ -8,18 +8,20 @@ from __future__ import annotations
 
 import json
 from dataclasses import asdict, fields, replace
-from functools import cache
+from functools import cache, lru_cache
 from typing import TYPE_CHECKING, Any
 
 from etcd_operator.api import GROUP
 from etcd_operator.api.cluster import TLS, ClientTLS, EtcdSettings, Image, PeerTLS, PodSettings
 from etcd_operator.api.pin import Pin
+from etcd_operator.api.user import Jwt
 from etcd_operator.resources.tuning import AUTO, LARGEST_QUOTA, imposed_limit, too_small_for_quota, volume
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
 
     from etcd_operator.api.cluster import ClusterSpec, Json
+    from etcd_operator.observation import Pod
 
 APPLIED_SETTINGS = f"{GROUP}/applied-settings"
 """The annotation on a member's Pod."""
@@ -62,6 +64,27 @@ def pin_of(annotation: str) -> Pin:
 def repository_of(annotation: str) -> str | None:
     """Return the repository of the image of the Pod with this annotation, or None if it is missing."""
     return _read(annotation).get("image.repository")
+
+
+@lru_cache(maxsize=1024)
+def tls_of(annotation: str) -> TLS | None:
+    """Return the TLS of the Pod with this annotation, or None if it is missing."""
+    settings = _read(annotation)
+    try:
+        return TLS(
+            ClientTLS(settings["tls.client"]),
+            PeerTLS(settings["tls.peer"]),
+            allow_plaintext=bool(settings.get("tls.allowPlaintext")),
+            guest=bool(settings.get("tls.guest")),
+            jwt=Jwt(**settings["tls.jwt"]) if settings.get("tls.jwt") else None,
+        )
+    except (KeyError, ValueError, TypeError):
+        return None
+
+
+def built_with(pod: Pod, spec: ClusterSpec) -> TLS:
+    """Return the TLS of a member's Pod. If someone has removed its annotation, the stage is the best guess."""
+    return tls_of(pod.meta.annotations.get(APPLIED_SETTINGS, "")) or spec.tls_of(pod.member)
 
 
 def _defaults(spec: ClusterSpec) -> Json:

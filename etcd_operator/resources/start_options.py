@@ -9,7 +9,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import GROUP
-from etcd_operator.etcd.versions import flags_for, flags_of, parse_version
+from etcd_operator.etcd.versions import flags_for, parse_version
+from etcd_operator.resources.flags import corruption_checks
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import ClusterSpec, Json
@@ -33,7 +34,7 @@ def with_start_options(pod: Json, spec: ClusterSpec, start: Restart) -> Json:
     if not (start.defragment or start.skip_initial_check):
         return pod
     version, (etcd, *others) = parse_version(spec.version), pod["spec"]["containers"]
-    check, names = flags_of(version).corruption_checks[0], flags_for(_THRESHOLD, version)
+    check, names = corruption_checks(spec)[0], flags_for(_THRESHOLD, version)
     # A threshold in extraArgs would keep etcd from defragmenting.
     args = [each for each in etcd["args"] if each != check and each.removeprefix("--").partition("=")[0] not in names]
     args += [check.replace("=true", "=$(INITIAL_CHECK)", 1), f"--{names[0]}=$(DEFRAGMENT_AT_START)"]

@@ -11,13 +11,15 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import GROUP
+from etcd_operator.api.cluster import ClientTLS, PeerTLS
 from etcd_operator.resources.flags import gateway_arguments
 from etcd_operator.resources.secret import GATEWAY_CERTIFICATE, GATEWAY_KEY
+from etcd_operator.resources.settings import APPLIED_SETTINGS, tls_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from etcd_operator.api.cluster import Json
+    from etcd_operator.api.cluster import TLS, Json
     from etcd_operator.observation import Pod, Secret
 
 TRUSTED_CAS = f"{GROUP}/trusted-cas"
@@ -54,6 +56,13 @@ class Trust:
         """The keys of the member's Secret that its Pod mounts for these generations."""
         return tuple(marker(ca, number) for ca, number in ((PEER, self.peer), (CLIENT, self.client)) if number)
 
+    def within(self, tls: TLS) -> Trust:
+        """Return the part that an etcd with `tls` reads. While the modes change, its Secret has more."""
+        verifies = tls.client is ClientTLS.MUTUAL
+        return Trust(
+            0 if tls.peer is PeerTLS.OFF else self.peer, self.client if verifies else 0, self.gateway and verifies
+        )
+
 
 FIRST_TRUST = Trust()
 
@@ -72,6 +81,8 @@ def trust_of_pod(pod: Pod) -> Trust:
 def has_outdated_trust(pod: Pod, secret: Secret | None) -> bool:
     """Return whether the member's Secret has newer CAs than its Pod. An old copy of the Secret restarts nothing."""
     has, offered = trust_of_pod(pod), trust_of_secret(secret)
+    if (tls := tls_of(pod.meta.annotations.get(APPLIED_SETTINGS, ""))) is not None:
+        offered = offered.within(tls)
     return offered.peer > has.peer or offered.client > has.client
 
 

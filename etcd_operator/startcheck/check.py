@@ -152,6 +152,14 @@ def create_links(member: str, home: Path, *, etcd: Path) -> None:
     _link(home / f"start-{member}", etcd)
 
 
+def lend_certificate(data_dir: Path, certificate: Path, key: Path) -> None:
+    """Make `--peer-auto-tls` present this certificate. etcd generates one only if it finds none in this folder."""
+    folder = data_dir / "fixtures" / "peer"
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    _link(folder / "cert.pem", certificate)
+    _link(folder / "key.pem", key)
+
+
 def _names(directory: Path) -> list[str]:
     return [entry.name for entry in directory.iterdir()]
 
@@ -199,6 +207,8 @@ def main(arguments: Sequence[str] | None = None, *, termination_log: Path = TERM
             etcd=options.etcd,
             ever_started=partial(_ask, options) if options.peers else never_started,
         )
+        if verdict.code is ExitCode.PASSED and options.auto_certificate:
+            lend_certificate(options.data_dir, options.auto_certificate, options.auto_key)
     except OSError as error:
         verdict = Verdict(ExitCode.VOLUME_UNREADABLE, f"the volume of {options.name} cannot be used: {error}")
     _log(verdict.message)
@@ -223,7 +233,7 @@ def _ask(options: argparse.Namespace) -> bool:
         ever_started,
     )
 
-    files = TLSFiles(options.ca, options.certificate, options.key) if options.ca else None
+    files = TLSFiles(options.ca, options.certificate, options.key) if options.certificate else None
     question = Question(options.peer_url, options.cluster_id, files)
     return ever_started(question, options.peers, wait=options.wait, log=lambda line: _log(f"{options.name}: {line}"))
 
@@ -251,6 +261,8 @@ def _options(arguments: Sequence[str] | None) -> argparse.Namespace:
         help="name=url,…: who may start on an empty data directory",
     )
     parser.add_argument("--etcd", type=Path, default=Path("/usr/local/bin/etcd"), help="the program to start")
+    parser.add_argument("--auto-tls-cert-file", dest="auto_certificate", type=Path, help="for etcd's --peer-auto-tls")
+    parser.add_argument("--auto-tls-key-file", dest="auto_key", type=Path, help="likewise")
     asking = parser.add_argument_group("before a start on an empty data directory")
     asking.add_argument("--peers", type=_urls, default=(), help="url,…: peer URLs of other members to ask")
     asking.add_argument("--ask", dest="peers", type=_urls, default=(), help="deprecated: use --peers")
@@ -260,14 +272,18 @@ def _options(arguments: Sequence[str] | None) -> argparse.Namespace:
     asking.add_argument("--peer-trusted-ca-file", dest="ca", type=Path, help="as etcd's, for peers that speak https")
     asking.add_argument("--peer-cert-file", dest="certificate", type=Path, help="likewise")
     asking.add_argument("--peer-key-file", dest="key", type=Path, help="likewise")
+    asking.add_argument("--peer-unverified", action="store_true", help="instead of a CA: trust any peer, like auto-TLS")
     options = parser.parse_args(arguments)
+    if bool(options.auto_certificate) != bool(options.auto_key):
+        parser.error("give both --auto-tls-cert-file and --auto-tls-key-file")
     if options.wait and not options.peers:
         parser.error("--wait needs --peers: name at least one other member's peer URL")
     if options.peers and not options.peer_url:
         parser.error("--peers needs --peer-url: the members know this one by it")
     encrypted = any(url.startswith("https://") for url in options.peers)
-    if {file is not None for file in (options.ca, options.certificate, options.key)} != {encrypted}:
-        parser.error("give --peer-trusted-ca-file, --peer-cert-file and --peer-key-file to ask https, none to ask http")
+    given = {bool(each) for each in (options.ca or options.peer_unverified, options.certificate, options.key)}
+    if given not in ({True}, {encrypted}):
+        parser.error("give --peer-trusted-ca-file, --peer-cert-file and --peer-key-file to ask https, or none of them")
     return options
 
 

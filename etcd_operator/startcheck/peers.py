@@ -57,9 +57,9 @@ class PeerAnswer(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class TLSFiles:
-    """The paths of the member's peer certificate, its key, and the CA (all PEM)."""
+    """The paths of the member's peer certificate, its key, and the CA (all PEM). Without a CA, any peer is trusted."""
 
-    ca: Path
+    ca: Path | None
     certificate: Path
     key: Path
 
@@ -68,7 +68,7 @@ class TLSFiles:
 class Question:
     """The member to ask about, by its peer URL, and the ID of its cluster if that is known.
 
-    Without `files`, peers are asked over plain HTTP.
+    `files` are for the peers whose URL has the scheme https.
     """
 
     peer_url: str
@@ -252,7 +252,7 @@ class _Peer:
         connection = HTTPConnection(host, port)
         connection.auto_open = 0
         try:
-            connection.sock = link if files is None else _encrypted(link, files, host)
+            connection.sock = link if files is None or url.scheme == "http" else _encrypted(link, files, host)
         except (OSError, ValueError):
             link.close()
             raise
@@ -265,6 +265,8 @@ def _encrypted(link: socket.socket, files: TLSFiles, host: str) -> socket.socket
 
     context = ssl.create_default_context(cafile=files.ca)
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 is stricter about CAs than etcd
+    if files.ca is None:
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     context.load_cert_chain(files.certificate, files.key)
     return context.wrap_socket(link, server_hostname=host)
 

@@ -30,6 +30,7 @@ from etcd_operator.status.last_known import of_all, of_member
 from etcd_operator.status.network import policies_status
 from etcd_operator.status.recovery import recovery
 from etcd_operator.status.stream import stream_status
+from etcd_operator.status.tls import tls_status
 from etcd_operator.status.users import auth_status
 from etcd_operator.status.warnings import warnings
 
@@ -72,7 +73,8 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "version": _version(observed),
         **record_status(record),
         "leader": leader,
-        "endpoints": cluster_endpoint(identity, cluster.spec.tls),
+        "endpoints": cluster_endpoint(identity, cluster.spec.announced_tls),
+        "tls": tls_status(cluster.spec, plan),
         "clientService": identity.client_service,
         "clientSecret": identity.client_secret,
         "whenDeleted": _when_deleted(observed),

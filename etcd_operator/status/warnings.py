@@ -19,6 +19,7 @@ from etcd_operator.status.certificates import certificate_warnings
 from etcd_operator.status.health import members
 from etcd_operator.status.maintenance import fragmented, uncompared
 from etcd_operator.status.stream import running_source
+from etcd_operator.status.tls import tls_warnings
 from etcd_operator.status.users import auth_warnings
 from etcd_operator.status.versions import known_defect
 
@@ -53,6 +54,7 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         WarningReason.UNUSED_VOLUMES: _unused_volumes(observed),
         WarningReason.KNOWN_DEFECT: known_defect(observed),
         **certificate_warnings(observed),
+        **tls_warnings(observed),
         **backup_warnings(observed),
         **auth_warnings(observed),
     }

@@ -37,6 +37,8 @@ class Handshakes:
         if process is None or process.member in self.unreached:
             raise HandshakeError("Connection refused")
         is_peer = port == PEER_PORT
+        if not (process.peer_url.startswith("https:") if is_peer else "https" in process.client_schemes):
+            raise HandshakeError("wrong version number")
         trust = process.peer_trust if is_peer else process.client_trust
         served = self.etcd.files[process.pod][PEER_CERTIFICATE if is_peer else SERVER_CERTIFICATE]
         return Handshake(certificates(served)[0], trust is None or bool(_paths(certificate, trust)))

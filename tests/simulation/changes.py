@@ -9,7 +9,7 @@ from etcd_operator.etcd.errors import hex_id
 from tests.simulation import reconfiguration
 from tests.simulation.dial import dial_voter, rejection_error, timeout_error
 from tests.simulation.etcd import NoLeader
-from tests.simulation.raft import Added, DowngradeSet, Promoted, Removed, added_member_id
+from tests.simulation.raft import Added, DowngradeSet, Promoted, Removed, Updated, added_member_id
 from tests.simulation.reconfiguration import Refused
 
 if TYPE_CHECKING:
@@ -85,6 +85,23 @@ class Promote:
         etcd.view_of(leader).require_promotable(self.member_id, match=matches.get(self.member_id, 0))
         reconfiguration.require_learner(log, self.member_id)
         return etcd.commit(leader, Promoted(log.term, self.member_id))
+
+
+@dataclass(frozen=True, slots=True)
+class Update:
+    """The MemberUpdate call."""
+
+    member_id: int
+    url: str
+
+    def __str__(self) -> str:
+        return f"list {hex_id(self.member_id)} at {self.url}"
+
+    def apply(self, etcd: Etcd, process: Process) -> DataDirectory:
+        """Change the member's peer URL. Raises Refused or NoLeader."""
+        leader = etcd.require_leader(process)
+        reconfiguration.require_listed(leader.data.log, self.member_id)
+        return etcd.commit(leader, Updated(leader.data.log.term, self.member_id, self.url))
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,7 +185,7 @@ class Change:
     """A change on its way to one member."""
 
     at: Endpoint
-    what: Add | Remove | Promote | MoveLeader | Downgrade | Compact | Disarm | AuthCall
+    what: Add | Remove | Promote | Update | MoveLeader | Downgrade | Compact | Disarm | AuthCall
 
     def __str__(self) -> str:
         return f"ask {self.at.member} to {self.what}"

@@ -53,7 +53,7 @@ def dial_voter(etcd: Etcd, at: Endpoint, call: str) -> Process:
 
 def _shake_hands(etcd: Etcd, at: Endpoint, process: Process, place: str) -> None:
     now = etcd.server.now
-    if (at.tls is not None) != process.encrypts_clients:
+    if ("http" if at.tls is None else "https") not in process.client_schemes:
         raise UnreachableError(place, "Socket closed")
     if at.tls is None:
         return

@@ -9,7 +9,7 @@ from etcd_operator.etcd.auth import AuthStatus
 from etcd_operator.etcd.client import KeyspaceHash, Member, MemberList, Read, Status
 from etcd_operator.etcd.errors import UnreachableError
 from tests.simulation.auth_store import AuthCall, common_name, store_in
-from tests.simulation.changes import Add, Change, Compact, Disarm, Downgrade, MoveLeader, Promote, Remove
+from tests.simulation.changes import Add, Change, Compact, Disarm, Downgrade, MoveLeader, Promote, Remove, Update
 from tests.simulation.dial import dial, dial_voter, rejection_error, timeout_error, where
 
 if TYPE_CHECKING:
@@ -144,6 +144,10 @@ class SimEtcdClient:
         """See `EtcdClient.member_add`."""
         agreed = self._change(Change(at, Add(peer_url, learner)))
         return next(member for member in agreed.log.members if peer_url in member.peer_urls)
+
+    async def member_update(self, at: Endpoint, member_id: int, peer_url: str, *, within: float) -> None:  # noqa: ARG002
+        """See `EtcdClient.member_update`."""
+        self._change(Change(at, Update(member_id, peer_url)))
 
     async def member_remove(self, at: Endpoint, member_id: int, *, within: float) -> MemberList:  # noqa: ARG002
         """See `EtcdClient.member_remove`."""

@@ -58,7 +58,7 @@ from etcd_operator.resources.volume_pod import MARK
 from etcd_operator.startcheck.check import members_of
 from tests.simulation import storage
 from tests.simulation.actual_state import ActualState, actual_state, member_at
-from tests.simulation.changes import Add, Change, MoveLeader, Promote, Remove
+from tests.simulation.changes import Add, Change, MoveLeader, Promote, Remove, Update
 from tests.simulation.conditions import contradictions
 from tests.simulation.kube_client import Verb
 from tests.simulation.kubernetes import merged, secret_data
@@ -205,6 +205,8 @@ def _changes_safely(world: World, change: Change) -> None:
             )
         case Remove(member_id):
             _removes_safely(world, known, change, member_id)
+        case Update(member_id):
+            require(world, known.name_of(member_id) not in known.learners, f"I1: promotes a learner: {change}")
         case MoveLeader(member_id):
             require(world, known.name_of(member_id) in known.healthy, f"I3: the new leader isn't healthy: {change}")
 
@@ -417,6 +419,7 @@ def changed_settings(world: World, pod: Json) -> tuple[str, ...]:
         spec,
         version=record.target_version or spec.version,
         etcd=etcd,
+        tls=spec.tls_of(pod["metadata"]["name"]),
         storage=replace(spec.storage, volume_bytes=holds),
     )
     return changed_since(pod["metadata"]["annotations"][APPLIED_SETTINGS], in_force)

@@ -1,20 +1,24 @@
-"""The invariant of all changes of CAs: members, the operator, backups and applications can always connect."""
+"""The invariant of changes of CAs and TLS modes: members, the operator, backups and applications can connect."""
 
 from __future__ import annotations
 
 import base64
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.resources import secret as keys
 from etcd_operator.resources.kinds import Kind
+from tests.simulation.auth_store import store_in
 from tests.simulation.certificates import accepted, is_readable
 from tests.simulation.invariants import require
 from tests.simulation.kubernetes import secret_data
+from tests.simulation.network import shakes_hands
 from tests.simulation.scenario import NAME, NAMESPACE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from tests.simulation.process import Process
     from tests.simulation.world import World
 
 MEMORY = "memory"
@@ -41,24 +45,54 @@ def encoded(data: Mapping[str, bytes]) -> dict[str, str]:
 
 def nobody_is_locked_out(world: World) -> None:
     """Require that every new connection would work, also if etcd restarted now with the files that it has mounted."""
-    now, running = world.server.now, list(world.etcd.processes.values())
-    clients = dict(_clients(world))
+    running, clients = list(world.etcd.processes.values()), dict(_clients(world))
     for one in running:
+        for other in running:
+            _may_dial(world, one, other)
+        for who, data in clients.items():
+            _may_connect(world, who, data, one)
         files = world.etcd.files[one.pod]
-        for trust in (one.peer_trust, files[keys.PEER_CA]) if one.peer_trust else ():
-            for other in running:
-                works = accepted(world.etcd.files[other.pod][keys.PEER_CERTIFICATE], trust=trust, now=now)
-                require(world, works, f"{one.member} rejects its peer {other.member}")
-        if one.encrypts_clients:
+        if "https" in one.client_schemes:
             require(world, is_readable(files[keys.SERVER_KEY]), f"{one.member} can't read its key")
-        for who, data in clients.items() if one.encrypts_clients else ():
-            works = accepted(files[keys.SERVER_CERTIFICATE], trust=data[keys.CA_BUNDLE], now=now)
-            require(world, works, f"{who} rejects {one.member}")
-            for trust in (one.client_trust, files[keys.CLIENT_CA]) if one.client_trust else ():
-                require(world, accepted(data[keys.CERTIFICATE], trust=trust, now=now), f"{one.member} rejects {who}")
         if one.client_trust:
             shown = files[keys.GATEWAY_CERTIFICATE if _has_gateway_flag(world, one.member) else keys.SERVER_CERTIFICATE]
-            require(world, accepted(shown, trust=one.client_trust, now=now), f"{one.member} rejects its gateway")
+            works = accepted(shown, trust=one.client_trust, now=world.server.now)
+            require(world, works, f"{one.member} rejects its gateway")
+    _nobody_gets_in(world, running)
+
+
+def _may_dial(world: World, one: Process, other: Process) -> None:
+    own, theirs = world.etcd.files[one.pod], world.etcd.files[other.pod]
+    for restarted in (False, True):
+        trust = own.get(one.trusts_peers_with) if restarted else one.peer_trust
+        server = replace(other, peer_trust=theirs.get(other.trusts_peers_with)) if restarted else other
+        works = shakes_hands(world.etcd, server, own.get(one.dials_with), trust=trust, trusts_all=one.auto_tls)
+        require(world, works, f"{one.member} can't dial its peer {other.member}")
+
+
+def _may_connect(world: World, who: str, data: Mapping[str, bytes], one: Process) -> None:
+    now, files = world.server.now, world.etcd.files[one.pod]
+    # The operator's Secret has no endpoints: the operator uses what each member offers.
+    encrypts = keys.CA_BUNDLE in data and (keys.ENDPOINTS in data or "https" in one.client_schemes)
+    require(
+        world, ("https" if encrypts else "http") in one.client_schemes, f"{who} has another protocol than {one.member}"
+    )
+    if encrypts:
+        works = accepted(files[keys.SERVER_CERTIFICATE], trust=data[keys.CA_BUNDLE], now=now)
+        require(world, works, f"{who} rejects {one.member}")
+        for trust in (one.client_trust, files[keys.CLIENT_CA]) if one.client_trust else ():
+            require(world, accepted(data.get(keys.CERTIFICATE), trust=trust, now=now), f"{one.member} rejects {who}")
+
+
+def _nobody_gets_in(world: World, running: list[Process]) -> None:
+    """Require that the operator exposes only members that need a certificate, and that it can log in at each."""
+    service = world.server.find(Kind.SERVICE, NAMESPACE, NAME)
+    is_exposed = service is not None and service["spec"].get("type", "ClusterIP") != "ClusterIP"
+    for one in running:
+        is_closed = one.client_trust and "http" not in one.client_schemes
+        require(world, is_closed or not is_exposed, f"anyone outside can reach {one.member} without a certificate")
+        can_log_in = one.client_trust or not store_in(one.data.log).enabled
+        require(world, bool(can_log_in), f"{one.member} has authentication, and asks for no certificate")
 
 
 def _has_gateway_flag(world: World, member: str) -> bool:

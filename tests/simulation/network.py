@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.secret import PEER_CERTIFICATE
 from tests.simulation.certificates import accepted
 
 if TYPE_CHECKING:
@@ -15,19 +14,43 @@ if TYPE_CHECKING:
 
 
 def connected(etcd: Etcd, one: Process, other: Process) -> bool:
-    """Return whether each of the two can open a connection to the other."""
-    return can_connect(etcd, one.peer_trust, other) and can_connect(etcd, other.peer_trust, one)
+    """Return whether the two exchange Raft messages.
 
-
-def can_connect(etcd: Etcd, trust: bytes | None, other: Process) -> bool:
-    """Return whether a client with this CA (PEM; None for plain text) can connect to the peer URL of `other`."""
-    server = etcd.server
-    service = server.find(Kind.SERVICE, other.namespace, other.peer_url.split("/")[2].split(".")[0])
-    if service is None or not _is_backend(server, service["spec"]["selector"], other):
+    It is enough that one of them can dial the other, unless a member has no log yet: it may need a snapshot, which only
+    the leader's own connection carries (tests/integration/etcd/test_tls_modes.py).
+    """
+    if not (has_address(etcd, one) and has_address(etcd, other)):
         return False
-    if trust is None or other.peer_trust is None:
-        return trust is None and other.peer_trust is None
-    return accepted(etcd.files[other.pod].get(PEER_CERTIFICATE), trust=trust, now=server.now)
+    ways = (_opens(etcd, a, b) for a, b in ((one, other), (other, one)))
+    return any(ways) if one.data.log.entries and other.data.log.entries else all(ways)
+
+
+def can_dial(etcd: Etcd, one: Process, other: Process) -> bool:
+    """Return whether `one` can open a connection to the URL that it knows for `other`."""
+    return has_address(etcd, other) and _opens(etcd, one, other)
+
+
+def _opens(etcd: Etcd, one: Process, other: Process) -> bool:
+    listed = one.data.log.member(other.data.member_id)
+    if listed is not None and other.peer_url not in listed.peer_urls:
+        return False
+    shown = etcd.files[one.pod].get(one.dials_with)
+    return shakes_hands(etcd, other, shown, trust=one.peer_trust, trusts_all=one.auto_tls)
+
+
+def shakes_hands(etcd: Etcd, other: Process, shown: bytes | None, *, trust: bytes | None, trusts_all: bool) -> bool:
+    """Return whether the peer port of `other` and a client with this certificate and CA (PEM) accept each other."""
+    if other.peer_url.startswith("http:"):
+        return True
+    now, served = etcd.server.now, etcd.files[other.pod].get(other.serves_peers_with)
+    is_trusted = trusts_all or (trust is not None and accepted(served, trust=trust, now=now))
+    return is_trusted and (other.peer_trust is None or accepted(shown, trust=other.peer_trust, now=now))
+
+
+def has_address(etcd: Etcd, process: Process) -> bool:
+    """Return whether the host of the process's peer URL leads to it."""
+    service = etcd.server.find(Kind.SERVICE, process.namespace, process.peer_url.split("/")[2].split(".")[0])
+    return service is not None and _is_backend(etcd.server, service["spec"]["selector"], process)
 
 
 def has_no_pod(server: ApiServer, process: Process) -> bool:

@@ -5,10 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_operator.resources.secret import PEER_CA, PEER_CERTIFICATE
 from etcd_operator.startcheck.peers import PeerAnswer
 from tests.simulation import network
-from tests.simulation.certificates import accepted
+from tests.simulation.process import file_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -65,10 +64,7 @@ class PeerQuery:
         return PeerAnswer.STARTED if ours[0].started else PeerAnswer.UNCONFIRMED
 
     def _reached(self, peer: Process) -> bool:
-        encrypted = "peer-trusted-ca-file" in self.options
-        if {self.member, peer.member} & self.etcd.cut:
+        if {self.member, peer.member} & self.etcd.cut or not network.has_address(self.etcd, peer):
             return False
-        if not network.can_connect(self.etcd, self.files[PEER_CA] if encrypted else None, peer):
-            return False
-        now = self.etcd.server.now
-        return peer.peer_trust is None or accepted(self.files.get(PEER_CERTIFICATE), trust=peer.peer_trust, now=now)
+        shown, ca = (self.files.get(file_of(self.options, flag)) for flag in ("peer-cert-file", "peer-trusted-ca-file"))
+        return network.shakes_hands(self.etcd, peer, shown, trust=ca, trusts_all="peer-unverified" in self.options)

@@ -14,6 +14,11 @@ if TYPE_CHECKING:
     from tests.simulation.raft import DataDirectory
 
 
+def file_of(flags: Mapping[str, str], *names: str) -> str:
+    """Return the name of the file that the first of these flags names; empty if none is set."""
+    return next((flags[name].rpartition("/")[2] for name in names if name in flags), "")
+
+
 @dataclass(frozen=True, slots=True)
 class Launch:
     """The start of an etcd container; `files` are those of the mounted Secret, and `claim` is the UID of the claim."""
@@ -46,7 +51,8 @@ class Process:
     """A running etcd. `serving` is whether it answers clients, which it does after its first contact with a leader.
 
     It writes a snapshot when it has more than `snapshot_count` entries since the last one. It reads CAs when it starts,
-    and certificates at each handshake (docs/reference/etcd-behavior.md#tls-and-dns).
+    and certificates at each handshake (docs/reference/etcd-behavior.md#tls-and-dns). `serves_peers_with`,
+    `dials_with` and `trusts_peers_with` name files. With `auto_tls`, it trusts every peer.
     """
 
     namespace: str
@@ -63,11 +69,11 @@ class Process:
     data: DataDirectory
     serving: bool = False
     quota: int = 2**31
-
-    @property
-    def encrypts_clients(self) -> bool:
-        """Whether the client port speaks TLS."""
-        return self.client_url.startswith("https:")
+    client_schemes: tuple[str, ...] = ("http",)
+    serves_peers_with: str = ""
+    dials_with: str = ""
+    trusts_peers_with: str = ""
+    auto_tls: bool = False
 
     @property
     def minor(self) -> int:

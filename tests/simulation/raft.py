@@ -44,6 +44,15 @@ class Promoted:
 
 
 @dataclass(frozen=True, slots=True)
+class Updated:
+    """A member got another peer URL. As in older releases, that makes a learner a voter."""
+
+    term: int
+    member_id: int
+    url: str
+
+
+@dataclass(frozen=True, slots=True)
 class Removed:
     """A member was removed. Its ID never comes back."""
 
@@ -90,7 +99,7 @@ class DowngradeSet:
     minor: int
 
 
-Entry = Elected | Added | Promoted | Removed | Published | Put | ClusterVersionSet | DowngradeSet
+Entry = Elected | Added | Promoted | Updated | Removed | Published | Put | ClusterVersionSet | DowngradeSet
 
 
 @dataclass(frozen=True)
@@ -117,6 +126,8 @@ class RaftLog:
                 log = replace(log, removed=self.removed | {member_id})
             case Promoted(_, member_id):
                 members = _changed(members, member_id, is_learner=False)
+            case Updated(_, member_id, url):
+                members = _changed(members, member_id, peer_urls=(url,), is_learner=False)
             case Published(_, member_id, name, client_url):
                 members = _changed(members, member_id, name=name, client_urls=(client_url,))
             case ClusterVersionSet(_, minor):

@@ -20,6 +20,7 @@ from tests.simulation import (
     rollouts,
     rotations,
     streams,
+    tls_modes,
     users,
     volume_changes,
 )
@@ -59,6 +60,7 @@ ALL = (
     *rotations.ALL,
     *own_certificates.ALL,
     *streams.ALL,
+    *tls_modes.ALL,
     *users.ALL,
     *volume_changes.ALL,
 )

@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.versions import Version, parse_version
-from etcd_operator.resources.secret import CLIENT_CA, PEER_CA
-from tests.simulation.process import Exit, Process
+from etcd_operator.resources.secret import CLIENT_CA, PEER_CERTIFICATE
+from tests.simulation.process import Exit, Process, file_of
 from tests.simulation.raft import DataDirectory, cluster_id, initial_log, initial_members
 
 if TYPE_CHECKING:
@@ -32,6 +32,9 @@ def create_process(launch: Launch, data: DataDirectory | None) -> Process | Exit
         return UNREADABLE
     if data is not None and data.log.version > version.minor:
         return TOO_OLD
+    quota = int(flags.get("quota-backend-bytes", 2**31))
+    listens = flags.get("listen-client-urls", flags["advertise-client-urls"])
+    lent = PEER_CERTIFICATE if "peer-auto-tls" in flags else ""  # without that file, it has one that no CA has signed
     return Process(
         namespace=launch.namespace,
         pod=launch.pod,
@@ -41,10 +44,15 @@ def create_process(launch: Launch, data: DataDirectory | None) -> Process | Exit
         version=launch.version,
         peer_url=flags["initial-advertise-peer-urls"],
         client_url=flags["advertise-client-urls"],
-        peer_trust=launch.files[PEER_CA] if "peer-trusted-ca-file" in flags else None,
+        peer_trust=launch.files[file_of(flags, "peer-trusted-ca-file")] if "peer-trusted-ca-file" in flags else None,
         client_trust=launch.files[CLIENT_CA] if "trusted-ca-file" in flags else None,
         snapshot_count=int(flags.get("snapshot-count", "10000")),
-        quota=int(flags.get("quota-backend-bytes", 2**31)),
+        quota=quota if quota > 0 else 2**63,
+        client_schemes=tuple(url.partition(":")[0] for url in listens.split(",")),
+        serves_peers_with=file_of(flags, "peer-cert-file") or lent,
+        dials_with=file_of(flags, "peer-client-cert-file", "peer-cert-file") or lent,
+        trusts_peers_with=file_of(flags, "peer-trusted-ca-file"),
+        auto_tls="peer-auto-tls" in flags,
         data=DataDirectory(flags["name"], 0, 0) if data is None else data,
     )
 

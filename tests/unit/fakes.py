@@ -240,6 +240,10 @@ class FakeEtcd:
         self._change(at, "add learner" if learner else "add", peer_url, within=within)
         return Member(id=1, name="", peer_urls=(peer_url,), client_urls=(), is_learner=learner)
 
+    async def member_update(self, at: Endpoint, member_id: int, peer_url: str, *, within: float) -> None:
+        """See `EtcdClient.member_update`."""
+        self._change(at, "update", f"{member_id} {peer_url}", within=within)
+
     async def member_remove(self, at: Endpoint, member_id: int, *, within: float) -> MemberList:
         """See `EtcdClient.member_remove`."""
         self._change(at, "remove", member_id, within=within)

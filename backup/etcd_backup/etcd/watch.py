@@ -142,9 +142,10 @@ def voters_of(access: Access) -> tuple[str, ...]:
             request = rpc_pb2.MemberListRequest(linearizable=True)
             members = ask(connection, "Cluster/MemberList", request, rpc_pb2.MemberListResponse, within=TIMEOUT).members
             voters = [each for each in members if each.clientURLs and not each.isLearner]
-            uses = Counter(each.clientURLs[0] for each in voters)
-            shared = (each for each in voters if uses[each.clientURLs[0]] > 1)
-            own = (each.clientURLs[0] for each in voters if uses[each.clientURLs[0]] == 1)
+            addresses = {each.ID: urlsplit(each.clientURLs[0]).netloc for each in voters}  # schemes may differ
+            uses = Counter(addresses.values())
+            shared = (each for each in voters if uses[addresses[each.ID]] > 1)
+            own = (each.clientURLs[0] for each in voters if uses[addresses[each.ID]] == 1)
             scheme, port = urlsplit(endpoint).scheme, urlsplit(endpoint).port
             hosts = (urlsplit(each.peerURLs[0]).netloc.rpartition(":")[0] for each in shared)
             found = (*own, *(f"{scheme}://{host}:{port}" for host in hosts))

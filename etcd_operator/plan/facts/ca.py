@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_operator.resources.ca import ca_names
+from etcd_operator.resources.ca import ca_names, cas_of
+from etcd_operator.resources.secret import CLIENT_CA, PEER_CA
+from etcd_operator.resources.settings import built_with
 
 if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState
@@ -18,9 +20,25 @@ def ca_secrets(state: ClusterState) -> tuple[str, ...]:
     return tuple(ca_names(state.observed).values())
 
 
-def may_create_ca(state: ClusterState) -> bool:
-    """Return whether a missing CA can be created: not if a process may already trust another one."""
-    return not state.record.bootstrapped and not state.observed.pods and not state.takeover.keeps_cas
+def may_create_ca(state: ClusterState, name: str) -> bool:
+    """Return whether a missing CA can be created: not if a process may already trust another one.
+
+    A cluster that has bootstrapped gets one for a port that has no TLS yet, or before its first member joins another.
+    """
+    record, observed, spec = state.record, state.observed, state.spec
+    if not record.bootstrapped and not observed.pods and not state.takeover.keeps_cas:
+        return True
+    is_new = spec.tls.guest and not record.voters and not state.takeover.keeps_cas
+    used = [built_with(pod, spec) for pod in observed.pods.values()] + ([] if is_new else [spec.tls])
+    bundle = PEER_CA if name == state.identity.peer_ca_secret else CLIENT_CA
+    secrets = filter(None, map(observed.secrets.get, record.all_members))
+    is_used = any(name in cas_of(state.identity, tls).values() for tls in used)
+    return not is_used and not any(bundle in secret.data for secret in secrets)
+
+
+def may_rotate(state: ClusterState, name: str) -> bool:
+    """Return whether the CA's port has TLS and keeps it. Otherwise no handshake could end a rotation."""
+    return all(name in cas_of(state.identity, tls).values() for tls in (state.spec.tls, state.spec.requested_tls))
 
 
 def unusable_cas(state: ClusterState) -> dict[str, str]:
@@ -28,5 +46,6 @@ def unusable_cas(state: ClusterState) -> dict[str, str]:
 
     The operator never replaces such a CA: members with certificates of different CAs can't connect to each other.
     """
-    gone = (name for name in ca_secrets(state) if name not in state.observed.secrets and not may_create_ca(state))
+    missing = (name for name in ca_secrets(state) if name not in state.observed.secrets)
+    gone = (name for name in missing if not may_create_ca(state, name))
     return state.cas.problems | dict.fromkeys(gone, "it is gone")

@@ -55,7 +55,8 @@ def outdated_client_secrets(state: ClusterState) -> list[str]:
 
     The operator updates them unless it can't tell what they should contain, such as while EtcdUsers can't be read.
     """
-    ca, own = state.cas.usable.get(state.identity.client_ca_secret), ca_names(state.observed).values()
+    own = state.identity.client_ca_secret, state.identity.peer_ca_secret
+    ca = state.cas.usable.get(state.identity.client_ca_secret)
     if ca is None or ca.rotation is None:
         return []
     signer = ca.in_use(pki.Profile.CLIENT).ca.certificate

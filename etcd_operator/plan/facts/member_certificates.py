@@ -7,13 +7,18 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.certificates import is_dns_name
 from etcd_operator.api.cluster import ClientTLS
-from etcd_operator.resources.ca import ca_names
+from etcd_operator.plan.facts.copied_keys import WITH_SOURCE_CA
+from etcd_operator.resources.ca import ca_names, cas_of
 from etcd_operator.resources.names import member_host, server_names
-from etcd_operator.resources.secret import SERVER_NAME
-from etcd_operator.resources.trust import PEER, generation_key, marker, trust_of_pod
+from etcd_operator.resources.secret import BOTH_CAS, SERVER_NAME, SOURCE_FILES
+from etcd_operator.resources.settings import built_with
+from etcd_operator.resources.trust import CLIENT, PEER, generation_key, marker, trust_of_pod
 
 if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState
+
+_PREFIXES = {PEER: (PEER, "peer."), CLIENT: (CLIENT, "server.", "gateway.")}
+"""How the keys of a member's Secret begin that belong to each CA."""
 
 
 def names_of(state: ClusterState, member: str) -> tuple[str, ...]:
@@ -39,11 +44,36 @@ def _is_address(text: str) -> bool:
 
 def has_gateway_certificate(state: ClusterState) -> bool:
     """Return whether the members' HTTP gateways need a client certificate."""
-    return state.spec.tls.client is ClientTLS.MUTUAL and _shares_certificate(state)
+    return _verifies_clients(state) and _shares_certificate(state)
 
 
-def operator_texts(state: ClusterState) -> dict[str, str]:
+def _verifies_clients(state: ClusterState) -> bool:
+    return ClientTLS.MUTUAL in {state.spec.tls.client, state.spec.requested_tls.client}
+
+
+def served_cas(state: ClusterState) -> dict[str, str]:
+    """Return the CAs of which members have certificates. A requested one that can't sign holds up no new member."""
+    in_force = cas_of(state.identity, state.spec.tls)
+    return {
+        role: name for role, name in ca_names(state.observed).items() if role in in_force or name in state.cas.usable
+    }
+
+
+def unused_keys(state: ClusterState, member: str) -> dict[str, None]:
+    """Return the keys of the member's Secret that neither its Pod nor a later one needs."""
+    secret, pod = state.observed.secrets.get(member), state.observed.pods.get(member)
+    modes = (state.spec.tls, *(() if pod is None else (built_with(pod, state.spec),)))
+    needed = {*served_cas(state), *(role for tls in modes for role in cas_of(state.identity, tls))}
+    prefixes = [prefix for role, of_role in _PREFIXES.items() if role not in needed for prefix in of_role]
+    if all(tls.peer not in WITH_SOURCE_CA for tls in modes):
+        prefixes += (*SOURCE_FILES, BOTH_CAS)
+    return {key: None for key in (() if secret is None else secret.data) if key.startswith(tuple(prefixes))}
+
+
+def operator_texts(state: ClusterState) -> dict[str, str | None]:
     """Return the name that the operator verifies, if it can't use each member's own name."""
+    if state.spec.tls_stage.of_operator is ClientTLS.OFF:
+        return {SERVER_NAME: None}
     name = member_host(state.identity, state.identity.client_service)
     return {SERVER_NAME: name} if _shares_certificate(state) else {}
 
@@ -69,6 +99,6 @@ def generation_texts(state: ClusterState, member: str) -> dict[str, str]:
             continue
         texts[generation_key(role)] = str(ca.generation)
         texts |= {key: "" for key in mounted if key.startswith(role)}
-        if ca.trust and (role == PEER or state.spec.tls.client is ClientTLS.MUTUAL):
+        if ca.trust and (role == PEER or _verifies_clients(state)):
             texts[marker(role, ca.trust)] = ""
     return texts

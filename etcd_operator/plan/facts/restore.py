@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.errors import ErrorCode, ErrorReason
 from etcd_operator.api.backup import StoreSpec
-from etcd_operator.api.cluster import ClientTLS, IfMissing, RestoreSettings
+from etcd_operator.api.cluster import IfMissing, RestoreSettings
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.client import CORRUPT
 from etcd_operator.etcd.versions import parse_version, running_version
@@ -356,7 +356,7 @@ def _snapshot_problem(
             f"{settings.advice('acceptCorrupt')} to true"
         )
         return BlockReason.BACKUP_REJECTED, message
-    if snapshot.authentication and state.spec.tls.client is not ClientTLS.MUTUAL:
+    if snapshot.authentication and not state.spec.tls_stage.is_mutual:
         way = (
             "delete the EtcdRestore, and restore into another EtcdCluster"
             if settings.in_place

@@ -14,7 +14,7 @@ from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.api.certificates import RotationStage as Stage
 from etcd_operator.api.conditions import Action
 from etcd_operator.observation.certificates import KeySet
-from etcd_operator.plan.facts.ca import unusable_cas
+from etcd_operator.plan.facts.ca import may_rotate, unusable_cas
 from etcd_operator.plan.facts.ca_rotation import (
     lagging_members,
     members_are_settled,
@@ -122,6 +122,8 @@ def _is_free(state: ClusterState, ca: Authority, start: Start) -> bool:
 
 def _start(state: ClusterState, name: str, ca: Authority) -> Start | None:
     """Return the rotation that the spec, the user's Secrets or the annotation ask for; None if they ask for none."""
+    if not may_rotate(state, name):
+        return None
     request = state.observed.cluster.meta.annotations.get(ROTATE_CA) or ca.request
     if name != state.identity.client_ca_secret:
         return Start(None, None, request) if request != ca.request else None

@@ -5,17 +5,20 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.cluster import ClientTLS, PeerTLS
+from etcd_operator.api.cluster import ClientTLS
 from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Unknown
 from etcd_operator.pki import KeyPair, Profile, certificates, reissue_reason
 from etcd_operator.plan.facts.bootstrap import initial_cluster_value
 from etcd_operator.plan.facts.ca import ca_secrets, may_create_ca, unusable_cas
+from etcd_operator.plan.facts.copied_keys import member_copies, operator_copies
 from etcd_operator.plan.facts.member_certificates import (
     generation_texts,
     has_gateway_certificate,
     names_of,
     operator_texts,
+    served_cas,
+    unused_keys,
 )
 from etcd_operator.plan.facts.minimum_revision import minimum_revision_texts
 from etcd_operator.plan.facts.own_secrets import first_keys
@@ -24,12 +27,14 @@ from etcd_operator.plan.model import Certificate, CreateCA, KeepCA, Plan, Secret
 from etcd_operator.plan.state import act
 from etcd_operator.resources import secret as keys
 from etcd_operator.resources.ca_secret import ALL_KEYS, bundle_for
+from etcd_operator.resources.member_volumes import tls_files
 from etcd_operator.resources.names import cluster_endpoint, peer_names
 from etcd_operator.resources.ownership import KEPT_CA, TRUE, cluster_labels, member_labels, user_labels
+from etcd_operator.resources.trust import CLIENT, PEER
 from etcd_operator.resources.users import secret_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from etcd_operator.observation import Secret
     from etcd_operator.plan.state import ClusterState
@@ -56,7 +61,7 @@ def write_secrets(state: ClusterState) -> Plan | None:
 def _missing_cas(state: ClusterState) -> Iterator[CreateCA]:
     """Create missing CAs before the first process trusts one."""
     for name in ca_secrets(state):
-        if name not in state.observed.secrets and may_create_ca(state) and (start := first_keys(state, name)):
+        if name not in state.observed.secrets and may_create_ca(state, name) and (start := first_keys(state, name)):
             kept = state.takeover.client_ca if name == state.identity.client_ca_secret else None
             yield CreateCA(name, start, cluster_labels(state.identity), f"creating Secret {name}", copy_of=kept)
 
@@ -86,26 +91,46 @@ def keep_client_ca(state: ClusterState) -> Plan | None:
 
 
 def _wanted(state: ClusterState) -> Iterator[SecretContent]:
-    identity, tls = state.identity, state.spec.tls
-    labels, client_ca = cluster_labels(identity), identity.client_ca_secret
-    bundles = {} if tls.client is ClientTLS.OFF else {keys.CA_BUNDLE: client_ca}
-    if bundles:
-        leaves = _client_certificate(tls.client, OPERATOR_USER, client_ca)
-        yield SecretContent(identity.operator_secret, labels, leaves, bundles, operator_texts(state))
-    leaves = _client_certificate(tls.client, identity.client_secret, client_ca)
-    yield SecretContent(
-        identity.client_secret, labels, leaves, bundles, {keys.ENDPOINTS: cluster_endpoint(identity, tls)}
-    )
+    identity, announced = state.identity, state.spec.announced_tls
+    labels, endpoints = cluster_labels(identity), {keys.ENDPOINTS: cluster_endpoint(identity, announced)}
+    texts = operator_texts(state) | operator_copies(state)
+    own = _client(state, identity.operator_secret, labels, state.spec.tls_stage.of_operator, OPERATOR_USER, texts)
+    if own.bundles or any(texts.values()) or own.name in state.observed.secrets:
+        yield own
+    yield _client(state, identity.client_secret, labels, announced.client, identity.client_secret, endpoints)
     for member in state.record.all_members:
-        if member in state.observed.secrets or _may_know(state, member):
+        if member in state.observed.secrets or (_may_know(state, member) and _has_copies(state, member)):
             yield _member(state, member)
     for user, credentials in next_credentials(state):
-        login = credentials.current
+        login, name = credentials.current, user.meta.name
         # etcd's HTTP gateway rejects a certificate with a common name.
-        leaves = _client_certificate(tls.client, login.username if login and not login.password else "", client_ca)
-        texts = {keys.ENDPOINTS: cluster_endpoint(identity, tls), **credentials.texts()}
-        name = user.meta.name
-        yield SecretContent(secret_of(name), user_labels(identity, name), leaves, bundles, texts, user.meta)
+        common_name = login.username if login and not login.password else ""
+        marks, of_user = user_labels(identity, name), {**endpoints, **credentials.texts()}
+        yield replace(_client(state, secret_of(name), marks, announced.client, common_name, of_user), user=user.meta)
+
+
+def _client(
+    state: ClusterState,
+    name: str,
+    labels: dict[str, str],
+    mode: ClientTLS,
+    common_name: str,
+    texts: Mapping[str, str | None],
+) -> SecretContent:
+    """Return the Secret of a client with this `mode`, without the files of other modes."""
+    ca, found = state.identity.client_ca_secret, state.observed.secrets.get(name)
+    leaves = (Certificate("tls", Profile.CLIENT, common_name, (), ca),) if mode is ClientTLS.MUTUAL else ()
+    bundles = {} if mode is ClientTLS.OFF else {keys.CA_BUNDLE: ca}
+    unused = (*(() if leaves else (keys.CERTIFICATE, keys.KEY)), *(() if bundles else (keys.CA_BUNDLE,)))
+    removed = {key: None for key in unused if found is not None and key in found.data}
+    return SecretContent(name, labels, leaves, bundles, {**texts, **removed})
+
+
+def _has_copies(state: ClusterState, member: str) -> bool:
+    """Return whether the member's first Secret would have what its Pod needs from the user's Secrets."""
+    return {keys.TOKEN_KEY, keys.BOTH_CAS}.intersection(tls_files(state.spec.tls)) <= member_copies(
+        state, member
+    ).keys()
 
 
 def _may_know(state: ClusterState, member: str) -> bool:
@@ -121,24 +146,20 @@ def _may_know(state: ClusterState, member: str) -> bool:
     return not isinstance(state.observed.etcd.members, Unknown)
 
 
-def _client_certificate(mode: ClientTLS, common_name: str, ca: str) -> tuple[Certificate, ...]:
-    return (Certificate("tls", Profile.CLIENT, common_name, (), ca),) if mode is ClientTLS.MUTUAL else ()
-
-
 def _member(state: ClusterState, member: str) -> SecretContent:
-    identity, tls = state.identity, state.spec.tls
+    identity, cas = state.identity, served_cas(state)
     leaves: list[Certificate] = []
     bundles: dict[str, str] = {}
-    if tls.peer is PeerTLS.MUTUAL:
+    if PEER in cas:
         leaves.append(Certificate("peer", Profile.PEER, member, peer_names(identity, member), identity.peer_ca_secret))
         bundles[keys.PEER_CA] = identity.peer_ca_secret
-    if tls.client is not ClientTLS.OFF:
+    if CLIENT in cas:
         leaves.append(Certificate("server", Profile.SERVER, member, names_of(state, member), identity.client_ca_secret))
         if has_gateway_certificate(state):
             leaves.append(Certificate("gateway", Profile.CLIENT, member, (), identity.client_ca_secret))
         bundles[keys.CLIENT_CA] = identity.client_ca_secret
     texts = {keys.INITIAL_CLUSTER: initial_cluster_value(state, member)} | minimum_revision_texts(state, member)
-    of_cas = generation_texts(state, member)
+    of_cas = {**generation_texts(state, member), **member_copies(state, member), **unused_keys(state, member)}
     return SecretContent(member, member_labels(identity, member), tuple(leaves), bundles, {**texts, **of_cas})
 
 

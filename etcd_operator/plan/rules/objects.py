@@ -14,6 +14,7 @@ from etcd_operator.plan.facts.corruption import is_suspect
 from etcd_operator.plan.facts.joining import promotable
 from etcd_operator.plan.facts.rollback import behind
 from etcd_operator.plan.facts.rollout import is_next
+from etcd_operator.plan.facts.tls import may_expose
 from etcd_operator.plan.facts.users import keeps_clients_out
 from etcd_operator.plan.facts.volumes import is_too_small, volume_lost_before_use, volume_mismatch
 from etcd_operator.plan.holds import Operation, hold
@@ -119,7 +120,7 @@ def add_to_service(state: ClusterState, *, clients_move: bool) -> Plan | None:
 def _missing(state: ClusterState) -> Iterator[Step]:
     observed, identity, spec = state.observed, state.identity, state.spec
     if identity.client_service not in observed.services:
-        service = client_service(identity, spec.service)
+        service = client_service(identity, spec.service if _may_apply_service(state) else None)
         yield Create(Kind.SERVICE, identity.client_service, service, "applications connect to it")
     if identity.disruption_budget not in observed.budgets:
         budget = disruption_budget(identity, voters=_voters(state) or len(state.record.voters))
@@ -168,9 +169,17 @@ def _wrong_services(state: ClusterState) -> Iterator[Step]:
         if service is not None and (patch := _redirected(service.spec, body["spec"])):
             yield Patch(Kind.SERVICE, service.meta, {"spec": patch}, f"someone has changed its {', '.join(patch)}")
         elif (
-            service is not None and name == identity.client_service and (patch := exposure(service, state.spec.service))
+            service is not None
+            and name == identity.client_service
+            and _may_apply_service(state)
+            and (patch := exposure(service, state.spec.service))
         ):
             yield Patch(Kind.SERVICE, service.meta, patch, "applying spec.service")
+
+
+def _may_apply_service(state: ClusterState) -> bool:
+    """One edit may ask for both `Mutual` and a load balancer, but the members restart much later."""
+    return state.spec.service is None or state.spec.service.type == "ClusterIP" or may_expose(state)
 
 
 def _redirected(present: Json, wanted: Json) -> Json:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
+from etcd_operator.plan.facts.copied_keys import lost_token_settings
 from etcd_operator.plan.facts.versions import unsafe_version_reason
 from etcd_operator.plan.model import Blocker, Plan
 from etcd_operator.resources.kinds import Kind
@@ -33,7 +34,7 @@ def check_preconditions(state: ClusterState) -> Plan | None:
     if in_the_way:
         blocked = (_conflict(state, unowned) for unowned in in_the_way)
         return _blocked_plan(state, Action.BLOCKED, *blocked)
-    blocker = _record_lost(state) or _earlier_volumes(state)
+    blocker = _record_lost(state) or _earlier_volumes(state) or lost_token_settings(state)
     return None if blocker is None else _blocked_plan(state, Action.BLOCKED, blocker)
 
 

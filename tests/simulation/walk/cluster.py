@@ -207,6 +207,7 @@ class Cluster:
             [body.get("status", {}).get("phase") for body in server.list(Kind.RESTORE)],
             status.get("plan", {}).get("action"),
             status.get("membership"),
+            status.get("tls"),
             status.get("certificates", {}).get("rotation", {}).get("stage"),
             self.reasons,
         )

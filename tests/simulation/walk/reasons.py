@@ -95,6 +95,9 @@ def _has_its_emergency(cluster, blocker):
             return _differ(cluster, blocker) or (_was_damaged(world) and not actual_state(world).agreed)
         case Emergency.ROTATION:
             return bool(rotations.rotation(world))
+        case Emergency.TLS_CHANGE:
+            stage = world.status["tls"]
+            return stage["peer"] == "Prepared" or stage["client"] != stage["announced"]
         case Emergency.FIRST_RESTORE:
             return not world.history.served
         case _:
@@ -111,6 +114,8 @@ def _rejects_backup(cluster, blocker):
     alarms = (world.etcd.alarms, *world.etcd.other_alarms.values())
     if "acceptCorrupt" in blocker["message"]:
         return any("CORRUPT" in each for each in alarms)
+    if "tls.client" in blocker["message"]:
+        return {world.status["tls"]["client"], world.status["tls"]["announced"]} != {"Mutual"}
     return parse_version(world.cluster["spec"]["version"]).minor != 6  # the version of the simulated backups
 
 
@@ -168,6 +173,7 @@ CHECKS = {
     BlockReason.TLS_SECRET_UNUSABLE: lambda cluster, _: (
         b"-----END" not in secret_data(cluster.world.server, NAMESPACE, "own")["tls.key"]
     ),
+    BlockReason.TLS_CHANGE_REJECTED: lambda cluster, _: cluster.world.cluster["spec"]["tls"]["client"] != "Mutual",
     BlockReason.STALLED: lambda cluster, _: len(cluster.blockers) > 1,
 }
 """The reasons that can outlast the faults of the walk. Each check gets the cluster and the blocker."""

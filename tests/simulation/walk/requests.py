@@ -9,7 +9,16 @@ from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
 from etcd_operator.etcd.versions import NEWEST
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import ACCEPT_ROLLBACK, DEFRAGMENT, PASSWORD_FOR, REPLACE, ROTATE
-from tests.simulation import events, own_certificates, restore_requests, rotations, streamer, users, volume_changes
+from tests.simulation import (
+    events,
+    own_certificates,
+    restore_requests,
+    rotations,
+    streamer,
+    tls_modes,
+    users,
+    volume_changes,
+)
 from tests.simulation.actual_state import actual_state
 from tests.simulation.auth_store import KEY
 from tests.simulation.changes import Remove
@@ -26,6 +35,13 @@ from tests.spec import backup_settings, maintenance_settings
 
 MAINTENANCE = {"on": maintenance_settings(), "no repair": maintenance_settings(replaceCorrupt=False), "off": None}
 AUTH = {"enabled": True, "defaultClient": "Root"}
+TLS_MODES = {
+    "plain": tls_modes.PLAIN,
+    "both": tls_modes.BOTH,
+    "mutual": tls_modes.MUTUAL,
+    "server": {"client": "Server"},
+    "plain peers": {"peer": "Disabled"},
+}
 SERVICES = {
     "none": None,
     "balancer": {"type": "LoadBalancer", "labels": {"team": "shop"}, "annotations": {"example.com/internal": "true"}},
@@ -43,10 +59,21 @@ def release(version):
 def change(cluster, part):
     """Change the spec, and return whether it is different now."""
     body = cluster.world.cluster
-    if body is None or merged(body["spec"], part) == body["spec"]:
+    if body is None or (after := merged(body["spec"], part)) == body["spec"] or not _fits_its_modes(after):
         return False
     cluster.world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"spec": part})
     return True
+
+
+def _fits_its_modes(spec):
+    """Return whether the CRD accepts the spec with its TLS modes."""
+    modes = spec["tls"]
+    if spec.get("service", {}).get("type", "ClusterIP") != "ClusterIP" and (
+        modes["client"] != "Mutual" or modes.get("allowPlaintext")
+    ):
+        return False
+    has_own = "clientCASecretName" in modes or "serverSecretName" in modes
+    return ("auth" not in spec or modes["client"] == "Mutual") and not (has_own and modes["client"] == "Disabled")
 
 
 def annotate(cluster, key, value):
@@ -203,6 +230,18 @@ def confirm(cluster):
     """Confirm that applications have loaded the new CAs."""
     rotation = rotations.rotation(cluster.world)
     return bool(rotation.get("needsConfirmation")) and annotate(cluster, RETIRE_CA, rotation["id"])
+
+
+@action(*TLS_MODES, weight=2)
+def tls(cluster, modes):
+    """Change the TLS modes, in any order. The CRD lets that happen once the cluster has started."""
+    return "clusterID" in cluster.world.status and change(cluster, {"tls": TLS_MODES[modes]})
+
+
+@action()
+def require_certificates(cluster):
+    """Confirm that applications have client certificates."""
+    return tls_modes.needs_confirmation(cluster.world) and tls_modes.confirm(cluster.world)
 
 
 @action("own", "own", None)

@@ -15,7 +15,7 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import DEFRAGMENT, REPLACE
-from tests.simulation import auth_invariants, invariants, outcomes, rotations, streams
+from tests.simulation import auth_invariants, invariants, outcomes, rotations, streams, tls_modes
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import is_ready, require
 from tests.simulation.kube_client import Call
@@ -66,9 +66,12 @@ def says_what_waits(world):
         return
     text = json.dumps([status["plan"], status.get("warnings"), status["conditions"]]).lower()
     annotations = world.cluster["metadata"].get("annotations", {})
-    rotated = read_ca(secret_data(world.server, NAMESPACE, rotations.PEER_CA)).request
+    has_peer_ca = spec["tls"]["peer"] == "Mutual" == status["tls"]["peer"]
+    rotated = read_ca(secret_data(world.server, NAMESPACE, rotations.PEER_CA)).request if has_peer_ca else None
+    asked = spec["tls"]["peer"], spec["tls"]["client"], spec["tls"]["client"]
     waiting = {
-        "rotat": annotations.get(ROTATE_CA, rotated) != rotated and not rotations.rotation(world),
+        "tls": tuple(status["tls"][key] for key in ("peer", "client", "announced")) != asked and not reasons,
+        "rotat": has_peer_ca and annotations.get(ROTATE_CA, rotated) != rotated and not rotations.rotation(world),
         "defragment": annotations.get(DEFRAGMENT) not in (None, world.record.maintenance.request),
         "replicas": len(world.members) != world.replicas and not reasons,
         "replace": annotations.get(REPLACE) in world.members and not reasons,
@@ -98,6 +101,7 @@ def is_as_specified(world):
     )
     _has_its_service_and_passwords(world)
     outcomes.healthy(world.replicas, kept=outcomes.ANY)(world)
+    tls_modes.has_its_modes(world)
 
 
 def _has_its_service_and_passwords(world):

@@ -6,7 +6,7 @@ import yaml
 
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources.kinds import Kind
-from tests.simulation import events, outcomes, rotations
+from tests.simulation import events, outcomes, rotations, tls_modes
 from tests.simulation.changes import Remove
 from tests.simulation.kubernetes import merged
 from tests.simulation.scenario import NAME
@@ -24,7 +24,8 @@ def follow_status(cluster, tried):
     if rotations.rotation(cluster.world).get("needsConfirmation"):
         return cluster.do("confirm")
     return (
-        _access(cluster)
+        (tls_modes.needs_confirmation(cluster.world) and cluster.do("require certificates"))
+        or _access(cluster)
         or _settings(cluster)
         or _open_restore(cluster)
         or _recovery(cluster, tried)
@@ -39,6 +40,8 @@ def _says(cluster, words):
 
 
 def _access(cluster):
+    if BlockReason.TLS_CHANGE_REJECTED in cluster.reasons:
+        return cluster.do("tls", "mutual")
     if _says(cluster, "set service.nodePort to another port"):
         return cluster.do("service", "port")
     if _says(cluster, "kubectl delete service") and cluster.world.status["plan"]["action"] == "Blocked":

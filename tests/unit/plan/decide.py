@@ -26,6 +26,7 @@ from etcd_operator.plan.model import (
     Promote,
     Remove,
     Step,
+    UpdatePeerURL,
     WriteSecret,
 )
 from etcd_operator.plan.planner import plan
@@ -47,6 +48,7 @@ _VERBS: dict[type[Step], str] = {
     CompareHashes: "compare",
     Promote: "promote",
     Remove: "remove",
+    UpdatePeerURL: "update",
     MoveLeader: "move leader to",
     DisarmAlarms: "disarm alarms through",
 }
