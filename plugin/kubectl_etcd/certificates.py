@@ -155,7 +155,7 @@ def _start(kube: Kube, cluster: Json) -> str:
             f"{later}"
         )
     own = tls.get("clientCASecretName")
-    if tls["peer"] != "Mutual" and (own or tls["client"] not in {"Mutual", "Server"}):
+    if tls["peer"] in {"Disabled", "Off"} and (own or tls["client"] not in {"Mutual", "Server"}):
         way = f"to rotate your own CA, put a new key into Secret {own}" if own else "TLS is disabled"
         raise PluginError(f"{name} has no generated CA: {way}")
     if own:

@@ -18,6 +18,7 @@ import threading
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, TextIO
 
+from etcd_operator.resources.settings import APPLIED_SETTINGS, tls_of
 from kubectl_etcd import clusters
 from kubectl_etcd.errors import ApiError, PluginError, nearest
 from kubectl_etcd.terminal import clean_lines, warn
@@ -58,9 +59,10 @@ def choose_member(health: Health, wanted: str | None) -> str:
 def command(kube: Kube, health: Health, member: str, *, local: bool, stdin: bool = False) -> list[str]:
     """Return the beginning of the command line. It works until the plugin ends."""
     spec, namespace = health.cluster["spec"], clusters.namespace_of(health.cluster)
-    mode = spec.get("tls", {}).get("client", "Mutual")
+    mode = _client_mode(health, member)
     scheme = "http" if mode in {"Disabled", "Off"} else "https"
-    users_server = spec.get("tls", {}).get("serverSecretName") or "server" in health.status.get("certificates", {})
+    has_own = spec.get("tls", {}).get("serverSecretName") or "server" in health.status.get("certificates", {})
+    users_server = has_own and scheme == "https"
     authenticates = any(each.get("auth", {}).get("enabled") for each in (spec, health.status))
     if local or users_server or authenticates:
         program = shutil.which("etcdctl")
@@ -84,6 +86,17 @@ def command(kube: Kube, health: Health, member: str, *, local: bool, stdin: bool
     run = ["kubectl", *kube.kubectl.flags, "exec", f"--namespace={namespace}", f"pod/{member}", "--container=etcd"]
     # Without --endpoints, etcdctl asks its own Pod, and the user can name other members.
     return [*run, *(["--stdin"] if stdin else []), "--", "etcdctl", *files]
+
+
+def _client_mode(health: Health, member: str) -> str:
+    """Return the mode in which the member's Pod was built. While the modes change, members differ from the spec."""
+    stage = health.status.get("tls") or health.cluster["spec"].get("tls", {})
+    about = (health.pods or {}).get(member, {}).get("metadata", {})
+    built = tls_of(about.get("annotations", {}).get(APPLIED_SETTINGS, ""))
+    # Once TLS is turned off, the operator's Secret has no certificates.
+    if built is None or (built.allow_plaintext and stage.get("client") == "Disabled"):
+        return str(stage.get("client", "Mutual"))
+    return built.client
 
 
 def _operators_files(kube: Kube, health: Health) -> list[str]:

@@ -69,7 +69,7 @@ def _etcd(health: Health, cluster: Cluster) -> Etcd:
     saved = {each["name"]: each for each in health.status.get("members", ())}
     listed = [member for member in health.members if member.voter or "id" in saved[member.name]]
     ids = {member.name: int(saved[member.name].get("id", "0"), 16) or number for number, member in enumerate(listed, 1)}
-    urls = {name: (peer_url(identity, name, cluster.spec.tls),) for name in ids}
+    urls = {name: (peer_url(identity, name, cluster.spec.tls_of(name)),) for name in ids}
     entries = tuple(
         client.Member(ids[each.name], each.name, urls[each.name], urls[each.name], not each.voter) for each in listed
     )

@@ -65,7 +65,7 @@ def parse(metrics: str | ApiError, read: str | ApiError, health: str | ApiError)
         version=version[1],
         size=gauge("mvcc_db_total_size_in_bytes"),
         in_use=gauge("mvcc_db_total_size_in_use_in_bytes"),
-        quota=gauge("server_quota_backend_bytes"),
+        quota=max(gauge("server_quota_backend_bytes"), 0),  # -1 during an adoption
         revision=gauge("debugging_mvcc_current_revision"),
         applied=gauge("server_proposals_applied_total"),
         alarms=tuple(re.findall(r"ALARM (\w+)", str(health))),

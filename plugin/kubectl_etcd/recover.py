@@ -15,9 +15,11 @@ from typing import TYPE_CHECKING, NamedTuple
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.versions import running_version
+from etcd_operator.record.tls import stage_of_pods, stage_status
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, RECOVERING
 from etcd_operator.resources.secret import INITIAL_CLUSTER
+from etcd_operator.resources.settings import APPLIED_SETTINGS, tls_of
 from kubectl_etcd import clusters, etcdctl, orphans, probe, restore
 from kubectl_etcd import health as healths
 from kubectl_etcd.clusters import label, name_of, namespace_of
@@ -185,12 +187,24 @@ def _stages(kube: Kube, objects: Objects, members: Members, memo: Json) -> list[
     record |= {"targetVersion": saved.get("targetVersion", members.version)}
     record |= {"replaces": [objects.old], "recovered": True} if objects.old else {}
     pause = {"metadata": {"annotations": {RECOVERING: json.dumps(memo)}}, "spec": {"paused": True}}
-    status = {"status": {"clusterID": members.cluster_id, "membership": record}}
+    status = {"status": {"clusterID": members.cluster_id, "membership": record, **_tls(objects)}}
     return [
         [Change("etcdclusters", cluster, pause), *orphans.wider_selectors(objects)],
         [Change("etcdclusters/status", cluster, status)],
         list(orphans.new_owners(objects, clusters.naming(kube, "etcdusers", cluster))),
     ]
+
+
+def _tls(objects: Objects) -> Json:
+    """Return the TLS stage of the Pods. The operator has saved the spec's if it couldn't see them."""
+    notes = {name: pod["metadata"].get("annotations", {}) for name, pod in objects.of_members("pods").items()}
+    stage = stage_of_pods(
+        {name: tls for name, each in notes.items() if (tls := tls_of(each.get(APPLIED_SETTINGS, "")))}
+    )
+    saved = objects.cluster.get("status", {})
+    if stage is None or ("tls" in saved and not objects.old):
+        return {}
+    return {"tls": dict.fromkeys(saved.get("tls", ())) | stage_status(stage)}
 
 
 def _describe(health: Health, objects: Objects, members: Members, source: Source | None) -> None:

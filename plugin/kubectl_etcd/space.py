@@ -56,7 +56,8 @@ def show(kube: Kube, name: str, output: str | None, *, prefix: str, depth: int, 
     if said and not prefix:
         history, free = max(said.in_use - live, 0), said.size - said.in_use
         parts = f"{rounded(history)} of old revisions and overhead, {rounded(free)} free"
-        say(f"Its database file uses {rounded(said.size)} of the {rounded(said.quota)} quota: {parts}.")
+        limit = f" of the {rounded(said.quota)} quota" if said.quota else ""
+        say(f"Its database file uses {rounded(said.size)}{limit}: {parts}.")
         for purpose, words in _advice(health, said, live):
             say(f"{purpose}: ", Styled(clusters.typed(kube, health.cluster, *words), BOLD))
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.observation import Unknown
+from etcd_operator.observe import parse
 from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
 from etcd_operator.plan.facts.rollout import too_large_database
@@ -59,6 +60,14 @@ def predict(observed: Observation, old: Json, new: Json) -> Prediction:
         return Prediction(old, Outcome.UNCHANGED, ["The spec doesn't change."], details)
     state = state_with(observed, {**new, "status": old.get("status", {})})
     outcome, steps = _as_a_whole(state, details) or _consequences(state, details)
+    before, after = parse.cluster(old).spec.requested_tls, state.spec.requested_tls
+    if outcome is Outcome.APPLIES and before != after:
+        words = "The TLS modes change in stages, and each member restarts up to three times."
+        if after.client is not before.client or before.allow_plaintext > after.allow_plaintext:
+            words += " Applications that keep using the old mode lose their connection."
+        if state.spec.replicas == 1:
+            return Prediction(old, Outcome.INTERRUPTS, [*changes, *steps, words], details)
+        return Prediction(old, Outcome.UNKNOWN, [*changes, *steps, words], details)
     if outcome is Outcome.APPLIES and any(line.startswith(_NEED_SECRETS) for line in changes):
         words = (
             "A different CA or server certificate may start a rotation. That depends on the Secrets, which this "

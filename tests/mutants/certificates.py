@@ -20,8 +20,8 @@ ALL = (
         "plan/facts/ca.py",
         (
             "no CA is created after bootstrap",
-            "return not state.record.bootstrapped and not state.observed.pods",
-            "return not state.observed.pods",
+            "if not record.bootstrapped and not observed.pods",
+            "if not observed.pods",
         ),
     ),
     *mutations(
@@ -45,7 +45,7 @@ ALL = (
         "plan/rules/certificates.py",
         (
             "no CA is created once a process may trust another one",
-            "if name not in state.observed.secrets and may_create_ca(state) and",
+            "if name not in state.observed.secrets and may_create_ca(state, name) and",
             "if name not in state.observed.secrets and",
         ),
     ),

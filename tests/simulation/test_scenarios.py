@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from tests.simulation import scenarios
+from tests.simulation import scenarios, tls_modes
 from tests.simulation.process_pool import Job
 
 BY_NAME = {scenario.name: scenario for scenario in scenarios.ALL}
@@ -43,7 +43,8 @@ class Undisturbed(Job):
 def pytest_generate_tests(metafunc):
     if "job" in metafunc.fixturenames:
         disturbed = MAIN if metafunc.config.getoption("disturb") == "main" else BY_NAME
-        jobs = [*map(Job, disturbed), *(Undisturbed(name) for name in BY_NAME if name not in disturbed)]
+        once = (name for name in BY_NAME if name not in disturbed and name not in tls_modes.LEFT_OUT)
+        jobs = [*map(Job, disturbed), *map(Undisturbed, once)]
         metafunc.parametrize("job", jobs, ids=str)
 
 

@@ -219,7 +219,7 @@ def test_the_log_says_what_the_member_waits_for(
         (["--peers=http://b:2380,", "--peer-url=http://a:2380"], "not a list of URLs"),
         (["--peers=https://b:2380", "--peer-url=https://a:2380"], "to ask https"),
         (["--peers=https://b:2380", "--peer-url=https://a:2380", *FILES[:2]], "to ask https"),
-        (["--peers=http://b:2380", "--peer-url=http://a:2380", *FILES], "none to ask http"),
+        (["--peers=http://b:2380", "--peer-url=http://a:2380", *FILES[:2]], "or none of them"),
         (["--cluster-id=orders"], "not a cluster ID"),
     ],
 )

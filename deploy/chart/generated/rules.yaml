@@ -45,7 +45,7 @@ groups:
       - record: etcd_cluster:quota_used:ratio
         expr: |
           max by (namespace, cluster, etcd_cluster) (
-            etcd_mvcc_db_total_size_in_bytes{job="EtcdCluster"} / etcd_server_quota_backend_bytes{job="EtcdCluster"}
+            etcd_mvcc_db_total_size_in_bytes{job="EtcdCluster"} / (etcd_server_quota_backend_bytes{job="EtcdCluster"} > 0)
           )
       - record: etcd_cluster:proposals:rate5m
         expr: |

@@ -159,6 +159,9 @@ REFUSED = [
     )),
     *((extra(flag), sentence) for flag, sentence in FIELDS_OF_FLAGS),
     *((extra(flag), f"spec.etcd.extraArgs: {flag}: {sentence}") for flag, sentence in OWNED_FLAGS),
+    ({"auth": {"enabled": False, "tokenTTL": "10m"}}, "or none of them"),
+    *(({"auth": {"enabled": False, "tokenTTL": ttl}}, "write a positive duration") for ttl in ("0s", "1d", "5m,a=b")),
+    ({"tls": {"peer": "Prepared"}}, 'Unsupported value: "Prepared"'),
     ({"tls": {"client": "On"}}, 'Unsupported value: "On"'),
     ({"tls": {"peer": "Server"}}, 'Unsupported value: "Server"'),
     *(({"tls": {"extraNames": [name]}}, "without a scheme or a port") for name in (

@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from e2e.support.apiserver import RefusedError
 from etcd_operator.api.cluster import ClusterSpec
+from tests.builders import JWT
 from tests.integration.api.objects import COLLECTION, cluster, explanation
 
 if TYPE_CHECKING:
     from tests.integration.api.objects import Clusters
 
 REJECTED_CHANGES: list[tuple[dict[str, Any], str]] = [
-    ({"tls": {"client": "Server"}}, "spec.tls: spec.tls can't be changed"),
-    ({"tls": {"client": "Off"}}, "spec.tls can't be changed: use the previous values"),
-    ({"tls": {"peer": "Off"}}, "spec.tls: spec.tls can't be changed"),
-    ({"tls": {"client": "Disabled"}}, "spec.tls: spec.tls can't be changed"),
-    ({"tls": {"peer": "Disabled"}}, "spec.tls: spec.tls can't be changed"),
+    *(
+        ({"tls": tls}, "once the cluster has started, and the operator has written status.tls")
+        for tls in ({"client": "Server"}, {"peer": "Off"}, {"peer": "Disabled"}, {"allowPlaintext": True})
+    ),
+    ({"tls": {"client": "Disabled"}}, "first set tls.allowPlaintext: true"),
+    ({"auth": JWT}, "can't be added, changed or removed"),
 ]
 
 CHANGES_THAT_RESTART_MEMBERS: list[dict[str, Any]] = [
@@ -130,7 +133,7 @@ def test_changes_are_validated_like_new_clusters(clusters: Clusters, change: dic
 
 def test_a_valid_change_is_rejected_together_with_an_invalid_one(clusters: Clusters) -> None:
     name = clusters.bootstrapped()
-    with pytest.raises(RefusedError, match=r"spec\.tls can't be changed"):
+    with pytest.raises(RefusedError, match="the TLS modes can change only"):
         clusters.patch(name, {"spec": {"paused": True, "tls": {"client": "Off"}}})
 
 
@@ -184,7 +187,7 @@ def test_tls_settings_cannot_change_even_if_a_cluster_is_replaced_without_its_st
     stored = clusters.get(name)
     del stored["status"]
     stored["spec"]["tls"]["client"] = "Off"
-    with pytest.raises(RefusedError, match=r"spec\.tls can't be changed"):
+    with pytest.raises(RefusedError, match="the TLS modes can change only"):
         clusters.server.request("PUT", f"{COLLECTION}/{name}", stored)
 
 
@@ -200,7 +203,7 @@ def test_off_can_be_spelled_disabled_later_and_means_the_same(clusters):
     after = clusters.patch(name, {"spec": {"tls": {"client": "Disabled", "peer": "Disabled"}}})
     assert ClusterSpec.parse(after["spec"]) == ClusterSpec.parse(before["spec"])
     for change in ({"client": "Server"}, {"peer": "Mutual"}):
-        with pytest.raises(RefusedError, match=r"spec\.tls can't be changed"):
+        with pytest.raises(RefusedError, match="the TLS modes can change only"):
             clusters.patch(name, {"spec": {"tls": change}})
 
 
@@ -228,3 +231,36 @@ def test_a_tag_or_digest_must_change_together_with_the_version(clusters, before,
     with pytest.raises(RefusedError, match="still names the image of the previous version"):
         clusters.patch(name, {"spec": {"version": "3.7.5"}})
     assert clusters.patch(name, {"spec": {"version": "3.7.5", "image": after}})["spec"]["version"] == "3.7.5"
+
+
+def _started(clusters, spec):
+    name = clusters.name_of(clusters.create(cluster(spec)))
+    stage = {"peer": "Mutual", "client": "Mutual", "announced": "Mutual"}
+    clusters.patch(name, {"status": {"clusterID": "3a57933972cb5131", "tls": stage}}, subresource="status")
+    return name
+
+
+def test_the_tls_modes_change_once_the_operator_has_saved_its_stage_and_plaintext_overlaps(clusters):
+    name = _started(clusters, {})
+    for tls, refusal in (
+        ({"peer": "Disabled", "client": "Server"}, None),
+        ({"client": "Disabled", "allowPlaintext": True}, "first set tls.allowPlaintext: true"),
+        ({"allowPlaintext": True}, None),
+        ({"client": "Disabled", "allowPlaintext": None}, None),
+        ({"client": "Mutual"}, "also set tls.allowPlaintext: true"),
+        ({"client": "Mutual", "peer": "Mutual", "allowPlaintext": True}, None),
+    ):
+        with pytest.raises(RefusedError, match=refusal) if refusal else nullcontext():
+            clusters.patch(name, {"spec": {"tls": tls}})
+    with pytest.raises(RefusedError, match="or remove allowPlaintext"):
+        clusters.patch(name, {"spec": {"service": {"type": "NodePort"}}})
+
+
+@pytest.mark.parametrize(
+    "auth", [None, {"tokenTTL": "1h"}, {"tokenSignMethod": "ES256"}, {"tokenKeySecretName": "new"}]
+)
+def test_the_token_settings_never_change(clusters, auth):
+    name = _started(clusters, {"version": "3.6.18", "auth": JWT})
+    clusters.patch(name, {"spec": {"auth": {"enabled": False}}})
+    with pytest.raises(RefusedError, match="can't be added, changed or removed"):
+        clusters.patch(name, {"spec": {"auth": auth}})

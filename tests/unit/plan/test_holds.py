@@ -32,6 +32,7 @@ from tests.unit.plan.decide import ENTROPY, cluster_state, decide, with_state
 from tests.unit.plan.in_place import CHOSEN, PREPARED, in_phase, starting
 from tests.unit.plan.maintained import AGREED, CALM, A, B, C, all_report, changed, recorded
 from tests.unit.plan.rotating import stage
+from tests.unit.plan.test_tls import in_stage, prepared
 
 DIFFERS = recorded(CALM, hashes=replace(AGREED, tried_at=NOW, groups=((A, B), (C,)), trusted=()))
 ROLLED_BACK = with_record(CALM, rollback=Rollback(9, C, 5, NOW, behind=(A, B)))
@@ -43,6 +44,7 @@ DURING = {
     Emergency.RESTORE_STOPPED: in_phase(CALM, "Stopping"),
     Emergency.RESTORE_STARTING: starting(),
     Emergency.FIRST_RESTORE: with_record(CALM, restore=CHOSEN),
+    Emergency.TLS_CHANGE: in_stage(prepared()),
 }
 ROTATE = ChangeCA(a_meta(IDENTITY.client_ca_secret), Start(None, None, "again"), "rotate")
 STEPS = {
@@ -69,6 +71,7 @@ HELD = {
     Emergency.RESTORE_STOPPED: ALL - {"restart"},
     Emergency.RESTORE_STARTING: {"delete claim", "back up", "prune", "admit", "rotate"},
     Emergency.FIRST_RESTORE: {"back up", "prune", "admit", "rotate"},
+    Emergency.TLS_CHANGE: {"rotate"},
     Emergency.ROTATION: {"rotate"},
 }
 

@@ -45,12 +45,18 @@ def test_a_member_in_the_status_is_never_an_option_of_kubectl():
     assert "pod/--server=x" in etcdctl.command(FakeKube(), a_health(), "--server=x", local=False)
 
 
+def test_etcdctl_uses_the_mode_of_the_pod_while_the_modes_change():
+    found = objects()
+    found["EtcdCluster"]["spec"]["tls"]["client"] = "Disabled"
+    assert any("--cert=" in each for each in etcdctl.command(FakeKube(), a_health(found), FIRST, local=False))
+
+
 def test_a_port_that_needs_no_certificate_gets_a_warning(capsys, monkeypatch):
     found = objects()
     found["EtcdCluster"]["spec"]["tls"]["client"] = "Disabled"
     monkeypatch.setattr(etcdctl.shutil, "which", str)
     monkeypatch.setattr(etcdctl, "_forward", lambda *_: 1)
-    etcdctl.command(FakeKube(), a_health(found), FIRST, local=True)
+    etcdctl.command(FakeKube(), a_health(found, without_pods=(FIRST,)), FIRST, local=True)
     assert "all users of this machine" in capsys.readouterr().err
 
 
@@ -76,5 +82,5 @@ def test_variables_of_etcdctl_do_not_conflict_with_the_flags(monkeypatch):
     monkeypatch.setattr(etcdctl.shutil, "which", str)
     monkeypatch.setattr(etcdctl, "_forward", lambda *_: 1)
     monkeypatch.setenv("ETCDCTL_ENDPOINTS", "https://localhost:2379")
-    etcdctl.command(FakeKube(), a_health(found), FIRST, local=True)
+    etcdctl.command(FakeKube(), a_health(found, without_pods=(FIRST,)), FIRST, local=True)
     assert etcdctl.output(["sh", "-c", 'echo "${ETCDCTL_ENDPOINTS-unset}"']) == b"unset\n"
