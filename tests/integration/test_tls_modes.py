@@ -169,15 +169,9 @@ async def test_with_authentication_plaintext_clients_need_a_password_and_get_a_j
         for path in ("kv/range", "kv/put", "kv/deleterange"):
             assert _post(running, path, _KEY, headers)[0] != 200, path
         assert _post(running, "auth/user/list", {}, headers)[0] != 200
+        assert _post(running, "kv/compaction", {"revision": 2}, headers)[0] != 200
     token = _post(running, "auth/authenticate", {"name": "root", "password": "secret"})[1]["token"]
     assert token.count(".") == 2
     assert _post(running, "kv/range", _KEY, {"Authorization": token})[1]["count"] == "1"
-    print(
-        "LEASE",
-        _post(running, "lease/grant", {"TTL": 5}),
-        _post(running, "cluster/member/list", {})[0],
-        _post(running, "lease/grant", {"TTL": 5}, {"Accept": "*/*"}),
-        _post(running, "kv/compaction", {"revision": 2}),
-    )
     # The gateway's own certificate names no user, which is enough for these.
     assert [_post(running, path, {})[0] for path in ("lease/grant", "cluster/member/list")] == [200, 200]
