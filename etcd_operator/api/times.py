@@ -2,17 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from datetime import UTC, datetime, timedelta
 
-SECONDS = {"w": 7 * 86400, "d": 86400, "h": 3600, "m": 60, "s": 1}
-
-
-def seconds_in(text: str) -> int | None:
-    """Return the seconds in a duration such as `90s`, `1h30m` or `4w`; None if `text` isn't a duration."""
-    if not re.fullmatch(r"([0-9]{1,18}[wdhms])+", text):
-        return None
-    return sum(int(number) * SECONDS[unit] for number, unit in re.findall(r"([0-9]+)(.)", text))
+from etcd_operator.durations import seconds_in
 
 
 def duration(text: str) -> timedelta:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from etcd_operator.api.times import SECONDS, seconds_in
+from etcd_operator.durations import SECONDS, seconds_in
 from kubectl_etcd.errors import PluginError
 
 _LONGEST = 1000 * 365 * SECONDS["d"]  # dates begin with the year 1

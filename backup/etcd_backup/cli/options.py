@@ -18,7 +18,7 @@ from etcd_backup.formats.timeline import LONGEST_WINDOW
 from etcd_backup.store.location import Location
 from etcd_backup.text_file import read_lines, read_text
 from etcd_operator.agent_api.untrusted import Limits, load_json
-from etcd_operator.api.times import SECONDS, seconds_in
+from etcd_operator.durations import SECONDS, seconds_in
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
