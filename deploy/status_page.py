@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.adoption import AdoptionPhase, NextAction
 from etcd_operator.api.conditions import Action, BlockReason, ConditionType, Phase, Reason, WarningReason
 
 if TYPE_CHECKING:
@@ -26,6 +27,8 @@ SECTIONS: dict[str, type[Word]] = {
     "Actions": Action,
     "Blocked": BlockReason,
     "Warnings": WarningReason,
+    "Phases of an adoption": AdoptionPhase,
+    "Next steps of an adoption": NextAction,
 }
 
 

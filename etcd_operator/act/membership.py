@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.adoption import CONSENT_KEY
 from etcd_operator.etcd.errors import Refusal, RefusedError
 from etcd_operator.etcd.fence import check_lease
 from etcd_operator.observation import Unknown
@@ -88,8 +89,15 @@ class MembershipExecutor:
         return [self.observed.etcd.endpoints[name] for name in (*leading, *others)]
 
     async def _unchanged(self, at: Endpoint, *, leads: bool) -> None:
-        """Check that a quorum still agrees on the observed member list, and that `at` still leads if required."""
-        known = self.observed.etcd.members
+        """Check that a quorum still agrees on the observed member list, and that `at` still leads if required.
+
+        An old member of an adoption must also have the consent: an emptied one may have the same IDs.
+        """
+        known, cluster = self.observed.etcd.members, self.observed.cluster
+        if at.member in cluster.source_urls.values():
+            consent = await self.etcd.get(at, CONSENT_KEY.encode(), within=READ_WITHIN)
+            if consent.value != cluster.meta.uid.encode():
+                raise StaleStepError(f"{at.address} no longer has the key {CONSENT_KEY} for this EtcdCluster")
         if leads:
             status = await self.etcd.status(at, within=READ_WITHIN)
             if status.leader_id != status.member_id:

@@ -45,6 +45,16 @@ class AdoptionPhase(Word):
     CANCELLED = "Cancelled", "The source is on its own again. The EtcdCluster can only be deleted."
 
 
+class NextAction(Word):
+    """What the user has to do next: `status.adoption.next.action`."""
+
+    CONSENT = "Consent", "Write the consent key to the source."
+    FINISH = "Finish", "Move the applications, and set `stage` to Finish, or else to Cancel."
+    STOP_MEMBER = "StopMember", "Stop the old member in `member`."
+    REMOVE_FIELD = "RemoveField", "Nothing is required. You can remove `bootstrap.adopt`."
+    DELETE = "Delete", "Delete the EtcdCluster, and then the consent key."
+
+
 @dataclass(frozen=True, slots=True)
 class AdoptSettings:
     """The running etcd that the cluster takes over. `endpoints` has one client URL for each old member.

@@ -354,6 +354,8 @@ class ClusterSpec:
         Raises KeyError or ValueError if a field is missing, which means that an older CRD is installed.
         """
         image, storage, pod, etcd, tls = (spec[key] for key in ("image", "storage", "pod", "etcd", "tls"))
+        if tls["peer"] == "Adopted" and "adopt" not in spec.get("bootstrap", {}):
+            raise ValueError("tls.peer is Adopted, but bootstrap.adopt is missing")
         spread, pin = pod.get("topologySpreadConstraints"), Pin.parse(spec["version"], image)
         auth = AuthSettings.parse(spec["auth"]) if "auth" in spec else None
         client = ClientTLS(tls_mode(tls["client"]))

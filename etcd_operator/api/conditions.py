@@ -50,6 +50,8 @@ class Phase(Word):
 
     CREATING = "Creating", "It has not bootstrapped yet."
     RESTORING = "Restoring", "It is being restored. During the download, the percentage follows."
+    ADOPTING = "Adopting", "It takes over a running etcd, or gives it back. `status.adoption` has the details."
+    CANCELLED = "Cancelled", "Its adoption was cancelled, so it has no members."
     RUNNING = "Running", "All members are healthy."
     DEGRADED = "Degraded", "A quorum serves, but something is wrong."
     NO_QUORUM = "NoQuorum", "No quorum serves."
@@ -68,6 +70,10 @@ class Action(Word):
     PAUSED = "Paused", "Nothing, because `spec.paused` is true."
     DELETING = "Deleting", "Nothing: Kubernetes deletes the objects of the cluster."
     INITIALIZE = "InitializeCluster", "It names the first members."
+    ADOPT = "Adopt", "It takes an adoption to its next phase, or waits for a new member."
+    AWAIT_USER = "AwaitUser", "Nothing, because an adoption waits for you. `status.adoption.next` says for what."
+    REMOVE_OLD_MEMBER = "RemoveOldMember", "It removes a member of an adoption's source that you have stopped."
+    CANCEL_ADOPTION = "CancelAdoption", "It gives an adoption's source back to its old members."
     FIND_BACKUP = "FindBackup", "It looks for the backup with which the cluster starts."
     RESTORE_BACKUP = "RestoreBackup", "It restores the first member from the backup."
     COMPLETE_RESTORE = "CompleteRestore", "Enough members have the restored data, and clients can connect."
@@ -132,6 +138,7 @@ WAITING_ACTIONS = frozenset(
         Action.PAUSED,
         Action.DELETING,
         Action.HIBERNATED,
+        Action.AWAIT_USER,
         Action.WAIT_FOR_MEMBERS,
         Action.WAIT_FOR_NODE,
         Action.WAIT_FOR_APPLICATIONS,
@@ -148,6 +155,8 @@ class Reason(Word):
     SERVING = "Serving", "A quorum is healthy, and the client Service has a ready member."
     BOOTSTRAPPING = "Bootstrapping", "The cluster has not bootstrapped yet."
     RESTORING = "Restoring", "The cluster is being restored from a backup or from volumes."
+    CHECKING_SOURCE = "CheckingSource", "The source of `bootstrap.adopt` has not passed the checks yet."
+    ADOPTION_CANCELLED = "AdoptionCancelled", "The adoption was cancelled, so the cluster has no members."
     QUORUM_HEALTHY = "QuorumHealthy", "A quorum of voters is healthy."
     NO_QUORUM = "NoQuorum", "Too few voters are healthy."
     NO_READY_MEMBER = "NoReadyMember", "The client Service has no ready member."
@@ -240,6 +249,12 @@ class BlockReason(Word):
     RESTORE_FAILED = "RestoreFailed", "The Pod that finds or restores the backup has failed."
     MEMBERS_MAY_RUN = "MembersMayRun", "A restore waits, because members on unreachable nodes may still have a quorum."
     NO_USABLE_VOLUME = "NoUsableVolume", "A restore from volumes finds none that it can use, or waits for one."
+    CONSENT_MISSING = "ConsentMissing", "The source of an adoption doesn't have the consent key for this EtcdCluster."
+    SOURCE_UNREACHABLE = "SourceUnreachable", "The operator can't reach the old members, or they can't reach a new one."
+    SOURCE_UNHEALTHY = "SourceUnhealthy", "The source of an adoption has an unhealthy member, a learner or an alarm."
+    SOURCE_REJECTED = "SourceRejected", "This etcd can't be adopted."
+    SOURCE_MISMATCH = "SourceMismatch", "The spec doesn't fit the source of the adoption."
+    SOURCE_CHANGED = "SourceChanged", "Someone else has changed the members or the authentication during an adoption."
     STATUS_LOST = "StatusLost", "The status lacks what the operator saved there."
     CA_UNUSABLE = "CAUnusable", "A CA is gone, expired, damaged, or an old copy."
     TLS_SECRET_UNUSABLE = "TLSSecretUnusable", "A Secret that `spec.tls` or `spec.auth` names is missing or invalid."
@@ -260,7 +275,7 @@ class BlockReason(Word):
         "The operator isn't allowed to read nodes, so it can't tell whether one is lost.",
     )
     STALLED = "Stalled", "The operator has waited far longer than usual, for example for a finalizer or the network."
-    ON_HOLD = "OnHold", "A change waits for the end of a rollback, a restore, a rotation, or a difference of the data."
+    ON_HOLD = "OnHold", "A change waits for the end of an emergency, such as a rollback, a restore or an adoption."
     CONFLICTING_PLANS = "ConflictingPlans", "A bug: the operator has planned two changes that are only safe alone."
     REJECTED_BY_ETCD = "RejectedByEtcd", "etcd rejects a change."
     REJECTED_BY_KUBERNETES = "RejectedByKubernetes", "The API server or an admission policy rejects a change."

@@ -25,6 +25,7 @@ from etcd_operator.observe.history import History
 from etcd_operator.observe.network import with_policies
 from etcd_operator.observe.nodes import Nodes
 from etcd_operator.observe.restore import download_progress
+from etcd_operator.observe.source import SourceReader
 from etcd_operator.observe.stream import StreamReader
 from etcd_operator.observe.users import UsersReader
 from etcd_operator.plan.check import ConflictingPlansError
@@ -75,6 +76,7 @@ class ClusterReconciler(Reconciler["Observation"]):
     history: History = field(default_factory=History)
     operator_namespace: str = ""
     users: UsersReader = field(default_factory=UsersReader)
+    source: SourceReader = field(default_factory=SourceReader)
     stream: StreamReader = field(default_factory=StreamReader)
     _backups: Backups = field(default_factory=Backups)
     _dry_runs: DryRuns = field(init=False)
@@ -104,6 +106,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             progress=self.progress,
             highest=self.memory.expected,
         )
+        observed = await self.source.read(self.kube, self.etcd, observed)
         observed = await self.stream.read(self.kube, observed)
         observed = await with_policies(self.kube, observed, self.operator_namespace)
         observed = await self.users.read(self.kube, self.etcd, observed)

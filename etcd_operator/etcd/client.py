@@ -1,7 +1,7 @@
 """The interface between the operator and etcd. Tests implement it with a simulated etcd."""
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Protocol
 
@@ -29,12 +29,25 @@ class Tls:
 
 
 @dataclass(frozen=True, slots=True)
+class Login:
+    """A user of etcd with its password."""
+
+    user: str
+    password: str = field(repr=False)
+
+
+Samples = Mapping[tuple[str, int], float]
+"""Values of metrics, by their name and the ID of the peer in their labels. That is 0 for a metric without labels."""
+
+
+@dataclass(frozen=True, slots=True)
 class Endpoint:
     """Where to reach a member, and which cluster it must belong to.
 
     `member` is the member's name and must be unique within a client. `address` is "10.0.0.7:2379", "[fd00::7]:2379" or
     "name:2379". `tls` None means plain text. `cluster_id` None accepts any cluster, which is only safe before
-    bootstrap. `metrics_url` is "http://10.0.0.7:2381", or None if unknown.
+    bootstrap. `metrics_url` is "http://10.0.0.7:2381", or None if unknown. The client uses `login` once the member has
+    rejected a call without it.
     """
 
     member: str
@@ -42,6 +55,7 @@ class Endpoint:
     tls: Tls | None
     cluster_id: int | None = None
     metrics_url: str | None = None
+    login: Login | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,7 +224,15 @@ class EtcdClient(Protocol):
         ...
 
     async def auth_status(self, at: Endpoint, *, within: float) -> AuthStatus:
-        """Return whether authentication is enabled. This and the next three reads go through etcd's log."""
+        """Return whether authentication is enabled. This and the other calls about users go through etcd's log."""
+        ...
+
+    async def authenticate(self, at: Endpoint, login: Login, *, within: float) -> str:
+        """Log in, and return the token. Other calls don't use it."""
+        ...
+
+    async def metrics(self, at: Endpoint, names: Collection[str], *, within: float) -> Samples:
+        """Return these metrics from `at.metrics_url`, or else from the client port. The cluster ID isn't verified."""
         ...
 
     async def users_and_roles(self, at: Endpoint, *, within: float) -> tuple[tuple[str, ...], tuple[str, ...]]:

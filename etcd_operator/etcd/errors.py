@@ -51,6 +51,7 @@ _REFUSALS = {
     "permission denied": Refusal.PERMISSION_DENIED,
     "invalid auth token": Refusal.NOT_AUTHENTICATED,
     "user name is empty": Refusal.NOT_AUTHENTICATED,
+    "revision of auth store is old": Refusal.NOT_AUTHENTICATED,
     "authentication failed, invalid user ID or password": Refusal.NOT_AUTHENTICATED,
     "mvcc: database space exceeded": Refusal.NO_SPACE,
     "corrupt cluster": Refusal.CORRUPT,
@@ -65,7 +66,8 @@ _UNDECIDED = frozenset({Refusal.NO_LEADER, Refusal.LEADER_CHANGED, Refusal.NO_SP
 # Messages that mean that the result is unknown. All of etcd's timeouts begin with the first one.
 _GAVE_UP = ("request timed out", "request canceled", "request cancelled", "context deadline exceeded", "server stopped")
 
-_NOT_CONNECTED = ("failed to connect to all addresses", "errors resolving ")
+NOT_RESOLVED = "errors resolving "
+_NOT_CONNECTED = ("failed to connect to all addresses", NOT_RESOLVED)
 # TLS errors of gRPC and their meaning. Other messages are shown unchanged.
 _TLS_FAILURES = {
     "TSI_DATA_CORRUPTED": "TLS: it rejected our client certificate, or requires one and got none",

@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any, Generic, TypeVar
 
@@ -15,8 +15,9 @@ from etcd_operator.cancellation import cancellable, deadline
 from etcd_operator.etcd import rpc_pb2
 from etcd_operator.etcd.auth import AuthChange, AuthStatus, Permission
 from etcd_operator.etcd.auth_messages import names_of, permission_of, request_for
-from etcd_operator.etcd.client import Endpoint, KeyspaceHash, Member, MemberList, Read, Status, Tls
+from etcd_operator.etcd.client import Endpoint, KeyspaceHash, Login, Member, MemberList, Read, Samples, Status, Tls
 from etcd_operator.etcd.errors import (
+    NOT_RESOLVED,
     EtcdError,
     Refusal,
     RefusedError,
@@ -25,6 +26,7 @@ from etcd_operator.etcd.errors import (
     WrongClusterError,
     error_of,
 )
+from etcd_operator.etcd.metrics import read_metrics
 
 _Reply = TypeVar("_Reply", bound=Message)
 
@@ -54,6 +56,8 @@ _OPTIONS = (
     # Send pings only during calls, because etcd disconnects clients that ping idle connections.
     ("grpc.keepalive_time_ms", 30_000),
     ("grpc.keepalive_timeout_ms", 3000),
+    # An old member of an adoption has a name, which leads to another address after its restart.
+    ("grpc.dns_min_time_between_resolutions_ms", 1000),
     # Responses are small. Limit them in case the port isn't etcd's.
     ("grpc.max_receive_message_length", 4 * 1024 * 1024),
     ("grpc.http2.bdp_probe", 0),
@@ -79,18 +83,24 @@ _MEMBER_UPDATE = _Call("/etcdserverpb.Cluster/MemberUpdate", rpc_pb2.MemberUpdat
 _MEMBER_PROMOTE = _Call("/etcdserverpb.Cluster/MemberPromote", rpc_pb2.MemberPromoteResponse, changes=True)
 _RANGE = _Call("/etcdserverpb.KV/Range", rpc_pb2.RangeResponse)
 _COMPACT = _Call("/etcdserverpb.KV/Compact", rpc_pb2.CompactionResponse, changes=True)
+_AUTHENTICATE = _Call(f"{_AUTH}Authenticate", rpc_pb2.AuthenticateResponse)
 _PUT = _Call("/etcdserverpb.KV/Put", rpc_pb2.PutResponse, changes=True)
 
 
 @dataclass(slots=True)
 class _Line:
-    """The channel to a member, and its settings. `failures` counts the new connections since `connected_at`."""
+    """The channel to a member, and its settings. `failures` counts the new connections since `connected_at`.
+
+    `session` is the last login on it, with its token.
+    """
 
     address: str
     tls: Tls | None
     channel: Any
     connected_at: float
     failures: int = 0
+    session: tuple[Login, str] | None = field(default=None, repr=False)
+    logging_in: asyncio.Lock = field(default_factory=asyncio.Lock)
 
 
 class GrpcEtcdClient:
@@ -244,6 +254,18 @@ class GrpcEtcdClient:
         _require(at, call, reply.header)
         return AuthStatus(reply.enabled, reply.authRevision)
 
+    async def authenticate(self, at: Endpoint, login: Login, *, within: float) -> str:
+        """Auth.Authenticate."""
+        request = rpc_pb2.AuthenticateRequest(name=login.user, password=login.password)
+        token = (await self._send(at, _AUTHENTICATE, request, None, within=within)).token
+        if not (token.isascii() and token.isprintable()):
+            raise RefusedError(_where(at, _AUTHENTICATE), "the token is malformed", reason=Refusal.OTHER)
+        return token
+
+    async def metrics(self, at: Endpoint, names: Collection[str], *, within: float) -> Samples:
+        """GET /metrics."""
+        return await read_metrics(at, names, within=within)
+
     async def users_and_roles(self, at: Endpoint, *, within: float) -> tuple[tuple[str, ...], tuple[str, ...]]:
         """Auth.UserList and Auth.RoleList."""
         users, roles = await asyncio.gather(
@@ -276,8 +298,8 @@ class GrpcEtcdClient:
 
     async def retain_only(self, members: Collection[str]) -> None:
         """Close the channels of all other members. Calls on them fail with `UnansweredError`."""
-        for member in self._lines.keys() - set(members):
-            await self._lines.pop(member).channel.close()
+        for line in [self._lines.pop(member) for member in self._lines.keys() - set(members)]:
+            await line.channel.close()
 
     async def close(self) -> None:
         """Close all channels."""
@@ -292,13 +314,36 @@ class GrpcEtcdClient:
         return await self._ask(at, call, request, within=until - loop.time())
 
     async def _ask(self, at: Endpoint, call: _Call[_Reply], request: Message, *, within: float) -> _Reply:
-        channel = await self._channel(at)
+        """Send a call. If etcd rejects it for its user, nothing has happened, so it is sent again after a login."""
+        if at.login is None:
+            return await self._send(at, call, request, None, within=within)
+        loop, line = asyncio.get_running_loop(), await self._line(at)
+        until, session = loop.time() + within, line.session
+        token = session[1] if session is not None and session[0] == at.login else None
+        try:
+            return await self._send(at, call, request, token, within=within)
+        except RefusedError as error:
+            lacks_user = error.reason is Refusal.PERMISSION_DENIED and token is None
+            if error.reason is not Refusal.NOT_AUTHENTICATED and not lacks_user:
+                raise
+        async with line.logging_in:  # each login is an entry in etcd's log, so parallel calls share one
+            if line.session is None or line.session is session:
+                line.session = at.login, await self.authenticate(at, at.login, within=until - loop.time())
+            token = line.session[1]
+        return await self._send(at, call, request, token, within=until - loop.time())
+
+    async def _send(
+        self, at: Endpoint, call: _Call[_Reply], request: Message, token: str | None, *, within: float
+    ) -> _Reply:
+        channel, metadata = (await self._line(at)).channel, None if token is None else (("token", token),)
         ask = channel.unary_unary(call.path, request_serializer=_serialize, response_deserializer=call.reply.FromString)
         try:
             with cancellable():
-                reply: _Reply = await ask(request, timeout=within)
+                reply: _Reply = await ask(request, timeout=within, metadata=metadata)
         except grpc.aio.AioRpcError as error:
             connected = channel.get_state() is grpc.ChannelConnectivity.READY
+            if (error.details() or "").startswith(NOT_RESOLVED):  # the channel would retry after up to two minutes
+                await self.retain_only(self._lines.keys() - {at.member})
             raise error_of(
                 _where(at, call),
                 code=error.code().name,
@@ -314,27 +359,27 @@ class GrpcEtcdClient:
             raise UnansweredError(_where(at, call), "connection closed", outcome_unknown=call.changes) from None
         return reply
 
-    async def _channel(self, at: Endpoint) -> Any:
+    async def _line(self, at: Endpoint) -> _Line:
         """Return the channel to a member, or open a new one if its address or the credentials have changed."""
         line = self._lines.get(at.member)
         if line is not None and (line.address, line.tls) == (at.address, at.tls):
-            return line.channel
-        channel = _open(at)
-        self._lines[at.member] = _Line(address=at.address, tls=at.tls, channel=channel, connected_at=time.monotonic())
+            return line
+        opened = self._lines[at.member] = _Line(at.address, at.tls, _open(at), connected_at=time.monotonic())
         if line is not None:
             await line.channel.close()
-        return channel
+        return opened
 
 
 def _open(at: Endpoint) -> Any:
+    target = f"dns:///{at.address}"  # otherwise gRPC would take a host such as "unix" for a scheme
     if at.tls is None:
-        return grpc.aio.insecure_channel(at.address, options=_OPTIONS)
+        return grpc.aio.insecure_channel(target, options=_OPTIONS)
     credentials = grpc.ssl_channel_credentials(
         root_certificates=at.tls.ca, private_key=at.tls.key, certificate_chain=at.tls.certificate
     )
     name = at.tls.server_name
     options = _OPTIONS if name is None else (*_OPTIONS, ("grpc.ssl_target_name_override", name))
-    return grpc.aio.secure_channel(at.address, credentials, options=options)
+    return grpc.aio.secure_channel(target, credentials, options=options)
 
 
 def _serialize(request: Message) -> bytes:

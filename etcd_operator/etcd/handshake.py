@@ -62,15 +62,21 @@ def _context(certificate: bytes, key: bytes) -> ssl.SSLContext:
     """Return a context that accepts any server: the caller compares its certificate, and sends no secret."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    load_certificate(context, certificate, key)
+    return context
+
+
+def load_certificate(context: ssl.SSLContext, certificate: bytes, key: bytes) -> None:
+    """Let `context` present this certificate. Raises OSError if it is unusable, or too large for a pipe."""
     with ExitStack() as pipes:
         context.load_cert_chain(_piped(pipes, certificate), _piped(pipes, key))
-    return context
 
 
 def _piped(pipes: ExitStack, content: bytes) -> str:
     """Return a path from which `content` can be read once. ssl reads only files, and no key may be on a disk."""
     source, sink = os.pipe()
     pipes.callback(os.close, source)
+    os.set_blocking(sink, False)  # nothing reads it yet
     with os.fdopen(sink, "wb") as file:
         file.write(content)
     return f"/dev/fd/{source}"

@@ -32,7 +32,7 @@ from etcd_operator.observation.objects import (
     places_of,
 )
 from etcd_operator.observation.pod import Cause, Meta, Pod, Problem
-from etcd_operator.observation.source import SourceSecrets
+from etcd_operator.observation.source import Source, SourceSecrets
 from etcd_operator.observation.stream import Stream, StreamPod
 from etcd_operator.observation.unknown import Unauthorized, Unknown
 from etcd_operator.observation.users import User
@@ -96,7 +96,8 @@ class Observation:
 
     `users` are the cluster's EtcdUsers, and `auth` is what etcd has. Both are None if the operator manages no users.
     `policies` admit the operator from `operator_namespace`. They are read only if the cluster has or needs them.
-    `stream` is None if the cluster has no change stream, and needs none. `source_secrets` are read for an adoption.
+    `stream` is None if the cluster has no change stream, and needs none.
+    `source` and `source_secrets` are only read for an adoption.
 
     `limit_reached` is the operator's limit on defragmentations and rotations if other clusters use it up, otherwise 0.
     `revision_unsaved` is whether the Lease lacks the cluster's highest revision.
@@ -132,6 +133,7 @@ class Observation:
     policies: Mapping[str, Policy] | Unknown = field(default_factory=dict)
     operator_namespace: str = ""
     stream: Stream | None = None
+    source: Source = field(default_factory=Source)
     source_secrets: SourceSecrets = field(default_factory=SourceSecrets)
     limit_reached: int = 0
     revision_unsaved: bool = False

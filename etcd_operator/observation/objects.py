@@ -46,6 +46,24 @@ class Cluster:
         """What earlier reconciles have observed."""
         return read_reported(self.status)
 
+    @property
+    def checks_source(self) -> bool:
+        """Whether it is to adopt an etcd that hasn't passed the checks. A later restore has no cluster ID either."""
+        record = self.record
+        return self.spec.bootstrap.adopt is not None and not record.bootstrapped and record.in_place is None
+
+    @property
+    def has_source(self) -> bool:
+        """Whether the etcd of an adoption still belongs to someone else, at least in part."""
+        return self.checks_source or self.record.is_guest
+
+    @property
+    def source_urls(self) -> dict[str, str]:
+        """The addresses of the old members while they matter, each with the name of the connection to it."""
+        adopt = self.spec.bootstrap.adopt
+        urls = adopt.endpoints if adopt is not None and self.has_source else ()
+        return {url: f"endpoint {number}" for number, url in enumerate(urls, 1)}
+
 
 @dataclass(frozen=True, slots=True)
 class Claim:

@@ -22,9 +22,9 @@ from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY, SERVER_N
 from etcd_operator.resources.settings import built_with
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable
+    from collections.abc import Awaitable, Iterable
 
-    from etcd_operator.etcd.client import EtcdClient
+    from etcd_operator.etcd.client import EtcdClient, MemberList
     from etcd_operator.observation import KnownRevision, Observation
 
 Answer = TypeVar("Answer")
@@ -46,10 +46,10 @@ async def read(etcd: EtcdClient, observed: Observation, highest: KnownRevision |
     ignored. Revisions are compared with `highest`, which must be from before this call.
     """
     endpoints = _endpoints(observed)
-    await etcd.retain_only(endpoints)
+    await etcd.retain_only((*endpoints, *observed.cluster.source_urls.values()))
     answers = await asyncio.gather(
         *(
-            _ask(
+            ask(
                 etcd,
                 endpoint,
                 within=_deadline(observed, name),
@@ -60,9 +60,14 @@ async def read(etcd: EtcdClient, observed: Observation, highest: KnownRevision |
         )
     )
     views = dict(zip(endpoints, answers, strict=True))
+    return Etcd(views=views, members=best_list(answers), endpoints=endpoints, highest=highest)
+
+
+def best_list(views: Iterable[MemberView]) -> MemberList | Unknown:
+    """Return the first member list on which a quorum has agreed, or why there is none."""
     # A member whose volume is from the time when it was alone has a quorum of its own.
     best = min(
-        answers,
+        views,
         key=lambda view: (
             isinstance(view.agreed, Unknown),
             not isinstance(view.agreed, Unauthorized),
@@ -70,8 +75,7 @@ async def read(etcd: EtcdClient, observed: Observation, highest: KnownRevision |
         ),
         default=None,
     )
-    members = Unknown("no member runs") if best is None else best.agreed
-    return Etcd(views=views, members=members, endpoints=endpoints, highest=highest)
+    return Unknown("no member runs") if best is None else best.agreed
 
 
 def _deadline(observed: Observation, member: str) -> float:
@@ -108,7 +112,8 @@ def _endpoints(observed: Observation) -> dict[str, Endpoint]:
     return endpoints
 
 
-async def _ask(etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: bool, at_least: int) -> MemberView:
+async def ask(etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: bool, at_least: int) -> MemberView:
+    """Return one member's answers. `starts` is whether it has no clients, and `at_least` its expected revision."""
     status, agreed, reads_ok = await asyncio.gather(
         _or_error(etcd.status(endpoint, within=within)),
         _or_error(etcd.member_list(endpoint, within=within)),

@@ -87,7 +87,7 @@ def _has_users(observed: Observation) -> bool:
     """Return whether the operator manages users. It goes on without `spec.auth`, so that it can still revoke them."""
     cluster = observed.cluster
     has_some = cluster.auth.managed or any(USER in each.meta.labels for each in observed.secrets.values())
-    if cluster.record.is_guest or not cluster.spec.tls_stage.is_mutual or (cluster.spec.auth is None and not has_some):
+    if cluster.has_source or not cluster.spec.tls_stage.is_mutual or (cluster.spec.auth is None and not has_some):
         return False
     # Authentication would lock the operator out of a member that asks for no certificate.
     pods = (built_with(pod, cluster.spec) for pod in observed.pods.values())

@@ -9,6 +9,7 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import may_remove_dead, needed_to_add, quorum
 from etcd_operator.observation import Cause, Unauthorized, Unknown
+from etcd_operator.plan.facts.adoption import adoption_blockers, is_cancelled, may_add
 from etcd_operator.plan.facts.bootstrap import may_bootstrap
 from etcd_operator.plan.facts.ca import unusable_cas
 from etcd_operator.plan.facts.copied_keys import copy_blockers
@@ -70,7 +71,8 @@ _REASON = {
 def blockers(state: ClusterState) -> tuple[Blocker, ...]:
     """Return why the cluster doesn't match the spec: cluster-wide problems first, then each member's problems."""
     # The member list of a rolled back cluster may be outdated, and advice that follows from it wrong.
-    of_membership = () if state.record.rolled_back else _of_membership(state)
+    of_members = _of_guest if state.record.is_guest else _of_membership
+    of_membership = () if state.record.rolled_back else of_members(state)
     return (
         *rollback_blockers(state),
         *_of_cas(state),
@@ -129,6 +131,15 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
     yield from _of_quota(state, membership)
     if isinstance(state.observed.nodes, Unknown):
         yield from _of_nodes(state, membership, state.observed.nodes)
+
+
+def _of_guest(state: ClusterState) -> Iterator[Blocker]:
+    yield from adoption_blockers(state)
+    if (membership := state.membership) is not None:
+        yield from _of_quorum(state, membership)
+        yield from wrong_images(state, membership).values()
+        if isinstance(state.observed.nodes, Unknown) and not is_cancelled(state):
+            yield from _of_nodes(state, membership, state.observed.nodes)
 
 
 def _no_quorum(state: ClusterState) -> str:
@@ -225,7 +236,7 @@ def _unmanaged_member(membership: Membership) -> Blocker:
 
 def _of_quorum(state: ClusterState, membership: Membership) -> Iterator[Blocker]:
     """Report changes that need more healthy voters."""
-    record, healthy = state.record, len(membership.in_quorum)
+    record, healthy = state.record, membership.healthy
     numbers = f"{healthy} of {membership.size} voters healthy, quorum is {quorum(membership.size)}"
     waiting = (
         f"waiting for {', '.join(name for name in membership.voters if name not in membership.in_quorum) or 'others'}"
@@ -237,7 +248,8 @@ def _of_quorum(state: ClusterState, membership: Membership) -> Iterator[Blocker]
         record.joining
         and not membership.learners
         and record.removing is None
-        and len(membership.remaining) < needed_to_add(membership.size)
+        and may_add(state, membership)
+        and membership.lasting() < needed_to_add(membership.size)
     ):
         message = (
             f"adding {record.joining[0]} needs {needed_to_add(membership.size)} healthy voters: {numbers}; {waiting}"
@@ -295,7 +307,7 @@ def _leaving(state: ClusterState, membership: Membership) -> str | None:
         return record.removing.member
     if len(record.voters) > state.spec.replicas:
         return removal_candidate(state, membership)
-    if may_remove_dead(membership.size, len(membership.in_quorum)):
+    if may_remove_dead(membership.size, membership.healthy):
         return None
     return next((name for name in record.voters if _is_due(state, name)), None)
 

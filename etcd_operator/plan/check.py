@@ -8,11 +8,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.adoption import AdoptionPhase
 from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.plan.facts.adoption import is_at_limit
 from etcd_operator.plan.holds import Operation, hold
-from etcd_operator.plan.model import REQUEUE_STABLE, Blocker, Plan, Step
+from etcd_operator.plan.model import REQUEUE_STABLE, Blocker, Create, Plan, Promote, Remove, Step
 from etcd_operator.plan.operations import disrupts, operations
 from etcd_operator.plan.step_names import described, key_of
+from etcd_operator.resources.kinds import Kind
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -47,7 +50,7 @@ def combined(state: ClusterState, plans: Sequence[Plan]) -> Plan:
 def checked(state: ClusterState, plan: Plan) -> Plan:
     """Return `plan` with a blocker in place of each step that an emergency forbids, also one that the plan records.
 
-    Raises ConflictingPlansError if more than one disruption is left.
+    Raises ConflictingPlansError if more than one disruption is left, or if a step endangers an adoption's source.
     """
     moments = (state,) if plan.record == state.record else (state, state.with_record(plan.record))
     allowed, held = list[Step](), list[Blocker]()
@@ -61,9 +64,27 @@ def checked(state: ClusterState, plan: Plan) -> Plan:
             allowed.append(step)
     if len(found := [step.why for step in allowed if disrupts(state, step)]) > 1:
         raise ConflictingPlansError(f"two disruptions: {'; '.join(found)}")
+    if found := [step.why for step in allowed if state.observed.cluster.has_source and _harms_source(state, step)]:
+        raise ConflictingPlansError(f"what an adoption forbids: {'; '.join(found)}")
     if not held:
         return plan
     plan = replace(plan, steps=tuple(allowed), blocked=(*plan.blocked, *dict.fromkeys(held)))
     if allowed or plan.record != state.record:
         return plan
     return replace(plan, action=Action.BLOCKED, message=plan.blocked[0].message, requeue_after=REQUEUE_STABLE)
+
+
+def _harms_source(state: ClusterState, step: Step) -> bool:
+    """Return whether the step starts a second cluster, or keeps the old members from being a quorum too early."""
+    adoption, membership = state.record.adoption, state.membership
+    match step:
+        case Create(kind=Kind.POD):
+            return any(
+                "--initial-cluster-state=new" in each.get("args", ()) for each in step.body["spec"]["containers"]
+            )
+        case Remove() if membership is None or step.member not in membership.entries:
+            return adoption is None or adoption.phase is not AdoptionPhase.DRAINING
+        case Promote():
+            return membership is None or is_at_limit(state, membership)
+        case _:
+            return False

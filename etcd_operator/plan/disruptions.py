@@ -20,6 +20,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_operator.plan.rules.adoption import hand_over
 from etcd_operator.plan.rules.corruption import compare_before_change, compare_hashes, repair_corruption
 from etcd_operator.plan.rules.defragmentation import await_round, repair_no_space
 from etcd_operator.plan.rules.reconfiguration import reconfigure
@@ -45,6 +46,9 @@ DISRUPTIONS: tuple[Callable[[ClusterState], Plan | None], ...] = (
     compare_hashes,
 )
 
+AS_GUEST: tuple[Callable[[ClusterState], Plan | None], ...] = (hand_over, reconfigure)
+"""The only disruptions beside the old members of an adoption. A stopped old member counts until it is removed."""
+
 
 def disruptions(state: ClusterState) -> list[Plan]:
     """Return the proposals that only wait, followed by the winner if there is one.
@@ -53,7 +57,7 @@ def disruptions(state: ClusterState) -> list[Plan]:
     keep all others from restarting.
     """
     proposals: list[Plan] = []
-    for rule in DISRUPTIONS:
+    for rule in AS_GUEST if state.record.is_guest else DISRUPTIONS:
         if (proposal := rule(state)) is not None:
             proposals.append(proposal)
             if proposal.steps or proposal.under_way:

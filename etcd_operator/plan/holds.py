@@ -32,6 +32,7 @@ class Emergency(Enum):
     FIRST_RESTORE = "the cluster is being restored"
     ROTATION = "another rotation of the CA has to finish first"
     TLS_CHANGE = "the change of the TLS modes has to finish first"
+    ADOPTION = "the cluster shares its etcd with the old members of an adoption, or has given it back"
 
 
 class Operation(Enum):
@@ -42,7 +43,8 @@ class Operation(Enum):
     REBALANCE = "Move a member to spread the members better"
     REMOVE_FAILED = "Remove a learner, or a lost or damaged member"
     CONVERT_DATA = "Compact, or convert the data for a downgrade"
-    ADMINISTER = "Move leadership, correct a peer URL, compare hashes, clear alarms, change users"
+    ADMINISTER = "Move leadership, or correct a peer URL"
+    MAINTAIN = "Compare hashes, clear alarms, change users"
     DELETE_CLAIM = "Delete a claim with data"
     BACK_UP = "Take or delete a backup"
     STREAM = "Upload the change stream"
@@ -94,6 +96,10 @@ FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
     Emergency.ROTATION: frozenset({Operation.ROTATE_AGAIN, Operation.CHANGE_TLS}),
     # A rotation ends with handshakes, which a port without TLS can't answer.
     Emergency.TLS_CHANGE: frozenset({Operation.ROTATE}),
+    # A cancellation must find the source as it was, so only the members and the leader change.
+    Emergency.ADOPTION: frozenset(Operation)
+    - {Operation.CHANGE_MEMBERS, Operation.REMOVE_FAILED, Operation.ADMINISTER}
+    - {Operation.ADMIT_CLIENTS, Operation.ADMIT_SUSPECT, Operation.ROTATE_AGAIN},
 }
 
 _OF_PHASE = {InPlacePhase.PREPARING: Emergency.RESTORE_PREPARING, InPlacePhase.STARTING: Emergency.RESTORE_STARTING}
@@ -111,6 +117,8 @@ def recorded_emergencies(record: MembershipRecord) -> Iterator[Emergency]:
         yield Emergency.DATA_DIFFERS
     if record.maintenance.hashes.unchecked:
         yield Emergency.DATA_IN_DOUBT
+    if record.is_guest:
+        yield Emergency.ADOPTION
 
 
 def emergencies(state: ClusterState) -> Iterator[Emergency]:

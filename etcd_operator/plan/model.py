@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from etcd_operator.api.adoption import NextAction
     from etcd_operator.api.cluster import Json, TLSStage
     from etcd_operator.api.conditions import Action, BlockReason
     from etcd_operator.etcd.auth import AuthChange
@@ -287,6 +288,15 @@ class Awaited(Enum):
 
 
 @dataclass(frozen=True, slots=True)
+class NextStep:
+    """What the user has to do next for an adoption. `member` is the old member that it concerns, if any."""
+
+    action: NextAction
+    message: str
+    member: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class Plan:
     """What the operator does in this reconcile.
 
@@ -308,6 +318,7 @@ class Plan:
     auth: AuthRecord | None = None
     queued: bool = False
     tls: TLSStage | None = None
+    next_step: NextStep | None = None
 
 
 def save(action: Action, message: str, record: MembershipRecord) -> Plan:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, assert_never
 
 from etcd_operator.api.restore import InPlacePhase
+from etcd_operator.plan.facts.adoption import has_unverified_tokens, withdraws
 from etcd_operator.plan.facts.corruption import is_expendable, is_suspect, outvoted
 from etcd_operator.plan.facts.data_state import may_have_data
 from etcd_operator.plan.facts.rollback import behind
@@ -43,7 +44,7 @@ _REPLACEABLE = frozenset({Kind.SERVICE, Kind.SECRET, Kind.BUDGET, Kind.POLICY})
 """Kinds that hold no data. Deleting any other kind is treated like deleting a claim."""
 
 
-def operations(state: ClusterState, step: Step) -> tuple[Operation, ...]:  # noqa: PLR0911 - one case for each kind
+def operations(state: ClusterState, step: Step) -> tuple[Operation, ...]:  # noqa: C901, PLR0911 - one case for each kind
     """Return what the step does that an emergency may forbid; nothing if it is always allowed."""
     match step:
         case Create():
@@ -62,8 +63,10 @@ def operations(state: ClusterState, step: Step) -> tuple[Operation, ...]:  # noq
             return (Operation.REMOVE_FAILED if _has_failed(state, step.member) else Operation.CHANGE_MEMBERS,)
         case Compact() | Downgrade():
             return (Operation.CONVERT_DATA,)
-        case UpdatePeerURL() | MoveLeader() | CompareHashes() | DisarmAlarms() | ChangeAuth():
+        case UpdatePeerURL() | MoveLeader():
             return (Operation.ADMINISTER,)
+        case CompareHashes() | DisarmAlarms() | ChangeAuth():
+            return (Operation.MAINTAIN,)
         case _:
             assert_never(step)
 
@@ -95,7 +98,8 @@ def _of_pod_patch(state: ClusterState, step: Patch) -> tuple[Operation, ...]:
     if starts_traffic(step.patch):
         return Operation.ADMIT_CLIENTS, *((Operation.ADMIT_SUSPECT,) if is_suspect(state, name) else ())
     is_wrong = record.rolled_back or name in (*record.held, *behind(state)) or is_suspect(state, name)
-    return (Operation.RESTART,) if stops_traffic(step.patch) and not is_wrong else ()
+    is_given_back = withdraws(state, name) or has_unverified_tokens(state)
+    return (Operation.RESTART,) if stops_traffic(step.patch) and not is_wrong and not is_given_back else ()
 
 
 def _of_deletion(state: ClusterState, step: Delete) -> tuple[Operation, ...]:
@@ -110,15 +114,20 @@ def _of_deletion(state: ClusterState, step: Delete) -> tuple[Operation, ...]:
 
 
 def _must_stop(state: ClusterState, member: str) -> bool:
-    """Return whether the member isn't meant to run: in hibernation, after a rollback, or for a restore."""
+    """Return whether the member isn't meant to run: in hibernation, or after a rollback, restore or cancellation."""
     record, run = state.record, state.record.in_place
     is_restored = run is not None and run.phase is InPlacePhase.STARTING and member in record.all_members
-    return not state.spec.replicas or member in record.held or (record.is_fenced and not is_restored)
+    is_held = member in record.held or withdraws(state, member)
+    return not state.spec.replicas or is_held or (record.is_fenced and not is_restored)
 
 
 def _has_failed(state: ClusterState, member: str) -> bool:
     membership, leaving = state.membership, state.record.removing
-    if member in outvoted(state) or (membership is not None and member in membership.learners):
+    if (
+        member in outvoted(state)
+        or withdraws(state, member)
+        or (membership is not None and member in membership.learners)
+    ):
         return True
     return leaving is not None and leaving.member == member and is_expendable(state, member, leaving.cause)
 

@@ -8,43 +8,45 @@ next reconcile can act on it.
 | priority | rule | why it comes here |
 | --- | --- | --- |
 | 1 | check_preconditions | no step may run if the cluster is deleted or paused, or another object is in the way |
-| 2 | record_cluster_id | a cluster that has bootstrapped must never be bootstrapped again |
-| 3 | keep_claims | a claim that an emergency has protected must not be deleted when it ends |
-| 4 | hibernate | with `replicas: 0` all members stop, and nothing else matters |
-| 5 | contain_rollback | nothing may be decided from the data and the member list of an earlier time |
-| 6 | restart_restore | a restore starts over before anything is decided from members that are lost |
-| 7 | select_backup | a cluster with a backup must never start empty |
-| 8 | record_restored | etcd starts only on complete data |
-| 9 | initialize | the names of the first members are saved before anything is created for them |
-| 10 | request_volume_check | a volume is checked before its member counts as lost |
-| 11 | sync_membership | the record must match etcd's member list before anything is decided from it |
-| 12 | complete_restore | clients can connect before other members join |
-| 13 | rebalance | a new member that has found no better place is given up before it joins |
-| 14 | select_members | who joins and who is removed is saved before the first step for it |
-| 15 | set_version | the version of new Pods is saved before one is created |
-| 16 | change_tls | Pods and Secrets are built only from a TLS stage that is saved |
-| 17 | forget_abandoned | it only ends a warning |
-| 18 | record_hashes | a damaged member is named before it is removed |
-| 19 | advance_round | the next member to defragment is saved before its Pod is deleted |
+| 2 | check_source | with `bootstrap.adopt`, no later rule may start a cluster |
+| 3 | record_cluster_id | a cluster that has bootstrapped must never be bootstrapped again |
+| 4 | keep_claims | a claim that an emergency has protected must not be deleted when it ends |
+| 5 | hibernate | with `replicas: 0` all members stop, and nothing else matters |
+| 6 | contain_rollback | nothing may be decided from the data and the member list of an earlier time |
+| 7 | restart_restore | a restore starts over before anything is decided from members that are lost |
+| 8 | select_backup | a cluster with a backup must never start empty |
+| 9 | record_restored | etcd starts only on complete data |
+| 10 | initialize | the names of the first members are saved before anything is created for them |
+| 11 | request_volume_check | a volume is checked before its member counts as lost |
+| 12 | advance_adoption | a member that someone else has removed is noted before the record forgets it |
+| 13 | sync_membership | the record must match etcd's member list before anything is decided from it |
+| 14 | complete_restore | clients can connect before other members join |
+| 15 | rebalance | a new member that has found no better place is given up before it joins |
+| 16 | select_members | who joins and who is removed is saved before the first step for it |
+| 17 | set_version | the version of new Pods is saved before one is created |
+| 18 | change_tls | Pods and Secrets are built only from a TLS stage that is saved |
+| 19 | forget_abandoned | it only ends a warning |
+| 20 | record_hashes | a damaged member is named before it is removed |
+| 21 | advance_round | the next member to defragment is saved before its Pod is deleted |
 
 Otherwise these rules act together. A step that Kubernetes rejects for one of them doesn't stop the others. Each looks
 only at what was observed, and none relies on another one's step in the same plan.
 
 | priority | rule | what it waits for |
 | --- | --- | --- |
-| 20 | clean_up | etcd no longer lists the member |
-| 21 | apply_objects | nothing |
-| 22 | write_secrets | the CA of each certificate |
-| 23 | set_claim_owner | nothing |
-| 24 | expand_volumes | the previous volume |
-| 25 | restore_first_member | the claim of the member |
-| 26 | disarm_alarms | a leader |
-| 27 | sync_users | the Secret of each user |
-| 28 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
-| 29 | ensure_pods | the Service, Secret and claim of the member |
-| 30 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
-| 31 | back_up | nothing: Jobs take the backups |
-| 32 | retire_volumes | a claim of the restored cluster is labelled with its ID |
+| 22 | clean_up | etcd no longer lists the member |
+| 23 | apply_objects | nothing |
+| 24 | write_secrets | the CA of each certificate |
+| 25 | set_claim_owner | nothing |
+| 26 | expand_volumes | the previous volume |
+| 27 | restore_first_member | the claim of the member |
+| 28 | disarm_alarms | a leader |
+| 29 | sync_users | the Secret of each user |
+| 30 | enable_traffic | bootstrap is disabled for the member, so it can't start over |
+| 31 | ensure_pods | the Service, Secret and claim of the member |
+| 32 | disrupt | all other disruptions: only one rule of disruptions.py may have steps |
+| 33 | back_up | nothing: Jobs take the backups |
+| 34 | retire_volumes | a claim of the restored cluster is labelled with its ID |
 
 Beside them, CAs are renewed. update_cas rotates them only if no step affects a Secret or a member.
 
@@ -62,6 +64,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
+from etcd_operator.plan.adoption import with_adoption
 from etcd_operator.plan.backup_verdicts import with_backup_verdict
 from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.check import checked, combined
@@ -74,6 +77,7 @@ from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
 from etcd_operator.plan.pins import with_pins
 from etcd_operator.plan.requests import with_waiting_requests
 from etcd_operator.plan.rollback import contain_rollback
+from etcd_operator.plan.rules.adoption import advance_adoption, await_adoption, check_source, next_step
 from etcd_operator.plan.rules.backups import back_up
 from etcd_operator.plan.rules.ca import change_cas, concerns_certificates, renew_cas
 from etcd_operator.plan.rules.certificates import keep_client_ca, write_secrets
@@ -159,6 +163,7 @@ def enable_traffic(state: ClusterState) -> Plan | None:
 
 ALONE: tuple[Callable[[ClusterState], Plan | None], ...] = (
     check_preconditions,
+    check_source,
     record_cluster_id,
     keep_claims,
     hibernate,
@@ -168,6 +173,7 @@ ALONE: tuple[Callable[[ClusterState], Plan | None], ...] = (
     record_restored,
     initialize,
     request_volume_check,
+    advance_adoption,
     sync_membership,
     complete_restore,
     rebalance,
@@ -198,7 +204,7 @@ TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
 
 def with_choices(observed: Observation) -> Observation:
     """Return `observed` with the sizing, images and TLS that are in force from now on. `plan` relies on them."""
-    return with_sizing(with_pins(with_tls_stage(observed)))
+    return with_sizing(with_pins(with_tls_stage(with_adoption(observed))))
 
 
 def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -> Plan:
@@ -211,7 +217,8 @@ def plan(observed: Observation, *, start_check: OperatorImage, entropy: bytes) -
     decision = restore_in_place(state, _manage) or with_backup_verdict(state, _manage(state))
     decision = with_waiting_requests(state, with_stall(observed, decision))
     decision = with_stream(state, with_policies(state, with_data_states(state, decision)))
-    return checked(state, replace(decision, auth=next_auth_record(observed)))
+    for_user = next_step(state.with_record(decision.record)) if observed.cluster.spec.bootstrap.adopt else None
+    return checked(state, replace(decision, auth=next_auth_record(observed), next_step=for_user))
 
 
 def _manage(state: ClusterState) -> Plan:
@@ -234,6 +241,7 @@ def _manage(state: ClusterState) -> Plan:
         return Plan(Action.BLOCKED, against[0].message, state.record, blocked=against, requeue_after=REQUEUE_STABLE)
     return (
         wait_for_members(state)
+        or await_adoption(state)
         or await_tls(state)
         or Plan(Action.STABLE, "the cluster matches its spec", state.record, requeue_after=REQUEUE_STABLE)
     )

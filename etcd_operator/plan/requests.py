@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.plan.facts import defragmentation
+from etcd_operator.plan.facts.adoption import is_cancelled
 from etcd_operator.plan.facts.replacement import requested_member
 from etcd_operator.plan.facts.tls import CHANGE_MODES, held_by, moves
 from etcd_operator.plan.facts.volumes import volume_replacement_reason
@@ -25,7 +26,7 @@ def with_waiting_requests(state: ClusterState, plan: Plan) -> Plan:
     cluster = state.observed.cluster
     if cluster.spec.paused or cluster.meta.deleting or not cluster.spec.replicas:
         return plan
-    if next(emergencies(state), None) is None:
+    if next(emergencies(state), None) is None or is_cancelled(state):
         return plan
     waiting = tuple(
         Blocker(what, BlockReason.ON_HOLD, emergency.value)
@@ -56,9 +57,9 @@ def _of_members(state: ClusterState) -> Iterator[tuple[str, tuple[Operation, ...
     if len(record.voters) != spec.replicas:
         yield f"change from {len(record.voters)} to {spec.replicas} members", (Operation.CHANGE_MEMBERS,)
     if any(volume_replacement_reason(state, name) for name in record.voters):
-        yield "replace the volumes", (Operation.CHANGE_MEMBERS,)
+        yield "replace the volumes", (Operation.CHANGE_MEMBERS, Operation.RESTART)
     if member := requested_member(state):
-        yield f"replace {member}", (Operation.CHANGE_MEMBERS,)
+        yield f"replace {member}", (Operation.CHANGE_MEMBERS, Operation.RESTART)
     if record.target_version != spec.version or any(
         state.changed_settings(pods[name]) for name in record.voters if name in pods
     ):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -210,6 +210,7 @@ class ClusterState:
             *observed.services,
             *observed.kept_claims,
             *self.takeover.names,
+            *(each.name for each in record.old_members),
         }
 
 
@@ -237,6 +238,9 @@ class Membership:
     metrics port. `remaining` are the voters in `in_quorum` whose Pod isn't stopping. `reads_ok` are all members, also
     learners, that proved it on the metrics port. `unmanaged` are members that the operator didn't add, and voters that
     aren't recorded. `leader` is the voter that leads, None if no healthy one says so of itself.
+
+    These are all about our own members. During an adoption, `source` are the old members that etcd still lists.
+    `others_healthy` are the healthy voters that aren't ours, and `other_leader` is the one that leads.
     """
 
     voters: dict[str, Member]
@@ -247,11 +251,30 @@ class Membership:
     reads_ok: frozenset[str]
     statuses: dict[str, Status]
     leader: str | None
+    source: dict[str, Member] = field(default_factory=dict)
+    others_healthy: dict[str, Member] = field(default_factory=dict)
+    other_leader: str | None = None
+    other_leader_applied: int | None = None
 
     @property
     def size(self) -> int:
-        """The number of voters, including unmanaged ones."""
-        return len(self.voters) + sum(1 for entry in self.unmanaged if not entry.is_learner)
+        """The number of voters, including old and unmanaged ones."""
+        return len(self.voters) + len(self.source) + sum(1 for entry in self.unmanaged if not entry.is_learner)
+
+    @property
+    def healthy(self) -> int:
+        """How many of all voters are healthy."""
+        return len(self.in_quorum) + len(self.others_healthy)
+
+    def lasting(self, *also: str) -> int:
+        """Return how many of all voters are healthy and aren't stopping. Those in `also` count in any case."""
+        return len(self.remaining | {*also}) + len(self.others_healthy)
+
+    def healthy_urls(self, *, without: str = "") -> tuple[str, ...]:
+        """Return the peer URLs of the healthy voters, ours first."""
+        ours = (self.voters[name] for name in sorted(self.in_quorum - {without}))
+        old = (entry for name, entry in self.source.items() if name in self.others_healthy)
+        return tuple(url for entry in (*ours, *old) for url in entry.peer_urls)
 
     @property
     def serving(self) -> frozenset[str]:
@@ -270,7 +293,8 @@ class Membership:
 
     def caught_up(self, member: str) -> bool:
         """Return whether the member has nearly all of the leader's log, or reports that it has all of it."""
-        nearly = self.leader is not None and self.applied(member) >= CAUGHT_UP * self.applied(self.leader)
+        leaders = self.other_leader_applied if self.leader is None else self.applied(self.leader)
+        nearly = leaders is not None and self.applied(member) >= CAUGHT_UP * leaders
         return nearly or member in self.reads_ok
 
 
@@ -282,9 +306,12 @@ def read_membership(state: ClusterState) -> Membership | None:
     named = {*state.record.all_members, *(leaving.member for leaving in state.record.pending_cleanup)}
     ours: dict[str, Member] = {}
     unmanaged: list[Member] = []
+    old, source = {each.id: each.name for each in state.record.old_members}, dict[str, "Member"]()
     for entry in agreed.members:
         name = member_of(state.identity, entry.peer_urls)
-        if name is None or (not entry.is_learner and name not in named):
+        if entry.id in old:
+            source[old[entry.id]] = entry
+        elif name is None or (not entry.is_learner and name not in named):
             unmanaged.append(entry)
         else:
             ours[name] = entry
@@ -301,7 +328,7 @@ def read_membership(state: ClusterState) -> Membership | None:
         or (name not in statuses and name in current)
         if not state.observed.etcd.is_left_behind(name)
     )
-    return Membership(
+    membership = Membership(
         voters=voters,
         learners={name: entry for name, entry in ours.items() if entry.is_learner},
         unmanaged=tuple(unmanaged),
@@ -310,6 +337,27 @@ def read_membership(state: ClusterState) -> Membership | None:
         reads_ok=current,
         statuses=statuses,
         leader=next((name for name in sorted(healthy & statuses.keys()) if state.observed.etcd.leads(name)), None),
+    )
+    return _with_others(state, membership, source) if state.record.is_guest else membership
+
+
+def _with_others(state: ClusterState, membership: Membership, source: dict[str, Member]) -> Membership:
+    """Return `membership` with the other side of an adoption. Its members have no Pods of ours."""
+    etcd = state.observed.etcd
+    voters = {entry.id: entry for entry in (*source.values(), *membership.unmanaged) if not entry.is_learner}
+    statuses = {
+        name: view.status
+        for name, view in etcd.views.items()
+        if name not in state.observed.pods and view.healthy and not etcd.is_left_behind(name)
+        if not isinstance(view.status, Unknown) and view.status.member_id in voters
+    }
+    leader = next((name for name in sorted(statuses) if etcd.leads(name)), None)
+    return replace(
+        membership,
+        source=source,
+        others_healthy={name: voters[status.member_id] for name, status in statuses.items()},
+        other_leader=leader,
+        other_leader_applied=None if leader is None else statuses[leader].raft_applied_index,
     )
 
 

@@ -30,16 +30,27 @@ class OldMember:
 
 
 @dataclass(frozen=True, slots=True)
+class Replayed:
+    """A learner that has replayed the whole log in the Pod with this UID, and so has revived old simple tokens."""
+
+    member: str
+    pod_uid: str
+
+
+@dataclass(frozen=True, slots=True)
 class Adoption:
     """An adoption whose source has passed the checks (docs/adr/0025-adoption.md).
 
     `source` never changes. `interference` is a member of ours that someone else has removed before the commit.
+    `key_digest` identifies the key of the JWTs as it was checked; empty if unknown.
     """
 
     phase: AdoptionPhase
     source: tuple[OldMember, ...]
     tokens: Tokens = Tokens.UNUSED
     interference: str = ""
+    key_digest: str = ""
+    replayed: Replayed | None = None
 
     @property
     def is_guest(self) -> bool:
@@ -66,13 +77,19 @@ def read_adoption(saved: Json) -> Adoption | None:
         source=tuple(OldMember(int(each["id"], 16), each["name"]) for each in saved["source"]),
         tokens=Tokens(saved["tokens"]),
         interference=saved.get("interference", ""),
+        key_digest=saved.get("keyDigest", ""),
+        replayed=Replayed(saved["replayed"]["member"], saved["replayed"]["podUID"]) if "replayed" in saved else None,
     )
 
 
 def adoption_fields(adoption: Adoption) -> Json:
     """Return the fields of `status.adoption` in which `adoption` is saved."""
-    return {
+    fields = {
         "phase": str(adoption.phase),
         "source": [{"id": hex_id(each.id), "name": each.name} for each in adoption.source],
         "tokens": str(adoption.tokens),
-    } | ({"interference": adoption.interference} if adoption.interference else {})
+        "interference": adoption.interference,
+        "keyDigest": adoption.key_digest,
+        "replayed": adoption.replayed and {"member": adoption.replayed.member, "podUID": adoption.replayed.pod_uid},
+    }
+    return {name: value for name, value in fields.items() if value}

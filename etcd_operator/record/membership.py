@@ -11,7 +11,7 @@ from etcd_operator.record.maintenance import Maintenance
 from etcd_operator.record.restore import Replaced, Restore, RestorePhase
 
 if TYPE_CHECKING:
-    from etcd_operator.record.adoption import Adoption
+    from etcd_operator.record.adoption import Adoption, OldMember
     from etcd_operator.record.members import PendingCleanup, Removal, VolumeCheck
     from etcd_operator.record.rollback import Rollback
 
@@ -81,6 +81,11 @@ class MembershipRecord:
     def is_guest(self) -> bool:
         """Whether our members share the etcd cluster with those of an adoption's source, or have given it back."""
         return self.adoption is not None and self.adoption.is_guest
+
+    @property
+    def old_members(self) -> tuple[OldMember, ...]:
+        """The members of an adoption's source, as long as some of them may vote."""
+        return self.adoption.source if self.adoption is not None and self.adoption.is_guest else ()
 
     @property
     def rolled_back(self) -> Rollback | None:

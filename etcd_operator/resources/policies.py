@@ -11,7 +11,7 @@ from etcd_operator.resources.ownership import CLUSTER_UID, MEMBER, cluster_label
 from etcd_operator.resources.restore_pod import PROGRESS_PORT, RESTORES
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from etcd_operator.api.cluster import Json
     from etcd_operator.api.network import PolicySettings
@@ -37,9 +37,17 @@ def policy_names(identity: Identity) -> tuple[str, str, str]:
 
 
 def network_policies(
-    identity: Identity, settings: PolicySettings, operator_namespace: str, *, streams: bool = False
+    identity: Identity,
+    settings: PolicySettings,
+    operator_namespace: str,
+    *,
+    streams: bool = False,
+    old: Sequence[Json] = (),
 ) -> dict[str, Json]:
-    """Return the policies by name, exactly as the API server stores them. `streams` is whether a change stream runs."""
+    """Return the policies by name, exactly as the API server stores them.
+
+    `streams` is whether a change stream runs. `old` selects the old members of an adoption, which may have any port.
+    """
     members, restores = ({"podSelector": _with_label(identity, label)} for label in (MEMBER, RESTORES))
     backups = {"podSelector": {"matchLabels": {BACKUP_OF: identity.uid}}}
     operator = {
@@ -49,12 +57,14 @@ def network_policies(
     # No list of peers is empty, which would mean everyone.
     ingress = [
         _rule("from", (operator, backups, *settings.clients), CLIENT_PORT),
-        _rule("from", (operator, members), PEER_PORT),
+        _rule("from", (operator, members, *old), PEER_PORT),
         _rule("from", (operator, *settings.metrics), METRICS_PORT),
     ]
+    egress = [_rule("to", (members,), PEER_PORT), _DNS, _OPENSHIFT_DNS]
+    egress += [{"to": [_as_stored(peer) for peer in old]}] if old else []
     reports = {"ingress": [_rule("from", (operator,), PROGRESS_PORT)]}
     specs = (
-        {**members, "ingress": ingress, "egress": [_rule("to", (members,), PEER_PORT), _DNS, _OPENSHIFT_DNS]},
+        {**members, "ingress": ingress, "egress": egress},
         {**backups, **(reports if streams else {}), "egress": [_ANYWHERE]},
         {**restores, **reports, "egress": [_ANYWHERE]},
     )

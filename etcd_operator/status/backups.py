@@ -61,6 +61,9 @@ def backup_health(observed: Observation) -> BackupHealth:
     if settings is None:
         message = "spec.backup is not set, so a lost cluster can't be restored"
         return BackupHealth(None, None, healthy=False, reason=Reason.NO_BACKUP_SETTINGS, message=message)
+    if observed.cluster.has_source:
+        message = "no backup is taken until the last old member has left, so keep the source's own backups running"
+        return BackupHealth(None, None, healthy=False, reason=Reason.BACKUP_BLOCKED, message=message)
     if isinstance(backups, Unknown):
         message = f"EtcdBackups can't be read: {backups.reason}"
         return BackupHealth(None, None, healthy=None, reason=Reason.BACKUPS_UNREADABLE, message=message)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.adoption import AdoptionPhase
 from etcd_operator.api.conditions import WAITING_ACTIONS, Action, ConditionType, Reason, blocker_text
 from etcd_operator.api.times import duration_text, timestamp
 from etcd_operator.etcd.client import CORRUPT, NO_SPACE
@@ -13,7 +14,7 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.rollback import what_happened
 from etcd_operator.resources.data_state import BY_HASH, state_in
 from etcd_operator.status.backups import backup_health
-from etcd_operator.status.health import is_hibernated, member_phase, members
+from etcd_operator.status.health import is_hibernated, member_phase, members, old_voters
 from etcd_operator.status.stream import stream_health
 
 if TYPE_CHECKING:
@@ -73,8 +74,8 @@ def _available(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.AVAILABLE
     if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
-    if not plan.record.accepts_clients or plan.record.is_fenced:
-        return _Finding(kind, FALSE, *_not_started(plan))
+    if closed := _not_started(observed, plan):
+        return _Finding(kind, FALSE, *closed)
     if (rollback := plan.record.rolled_back) is not None:
         return _Finding(kind, FALSE, Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback))
     if state.has_quorum is None:
@@ -82,8 +83,18 @@ def _available(observed: Observation, plan: Plan, state: Health) -> _Finding:
     return _Finding(kind, *_served(observed, state))
 
 
-def _not_started(plan: Plan) -> tuple[Reason, str]:
-    """Return why clients can't connect yet."""
+def outside_source(observed: Observation, plan: Plan) -> tuple[Reason, str] | None:
+    """Return why the cluster has no part in the etcd that it is to adopt; None if it has, or adopts none."""
+    if observed.cluster.checks_source:
+        return Reason.CHECKING_SOURCE, "no member has joined the source"
+    is_over = plan.record.adoption is not None and plan.record.adoption.phase is AdoptionPhase.CANCELLED
+    return (Reason.ADOPTION_CANCELLED, "the adoption is cancelled, and the source is on its own") if is_over else None
+
+
+def _not_started(observed: Observation, plan: Plan) -> tuple[Reason, str] | None:
+    """Return why clients can't connect yet; None if they may."""
+    if (outside := outside_source(observed, plan)) or (plan.record.accepts_clients and not plan.record.is_fenced):
+        return outside
     if (run := plan.record.in_place) is not None:
         return Reason.RESTORING, f"EtcdRestore {run.name} is replacing the cluster: {run.phase}"
     if is_restoring(plan):
@@ -136,8 +147,8 @@ def _has_quorum(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.HAS_QUORUM
     if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
-    if not plan.record.accepts_clients or plan.record.is_fenced:
-        return _Finding(kind, FALSE, *_not_started(plan))
+    if closed := _not_started(observed, plan):
+        return _Finding(kind, FALSE, *closed)
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
     reason = Reason.QUORUM_HEALTHY if state.has_quorum else Reason.NO_QUORUM
@@ -167,8 +178,8 @@ def _degraded(observed: Observation, plan: Plan, state: Health) -> _Finding:
     kind = ConditionType.DEGRADED
     if is_hibernated(observed, state):
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
-    if not plan.record.accepts_clients or plan.record.is_fenced:
-        return _Finding(kind, FALSE, *_not_started(plan))
+    if closed := _not_started(observed, plan):
+        return _Finding(kind, FALSE, *closed)
     if (rollback := plan.record.rolled_back) is not None:
         return _Finding(kind, TRUE, Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback))
     if state.has_quorum is None:
@@ -187,6 +198,8 @@ def degraded_reason(observed: Observation, plan: Plan, state: Health) -> tuple[R
     unhealthy = [
         name for name, _ in members(observed) if name not in joining and member_phase(observed, name)[0] != "Healthy"
     ]
+    views = observed.etcd.views
+    unhealthy += [each.name for each in old_voters(observed) if each.name not in views or not views[each.name].healthy]
     unhealthy += [name for name, view in observed.etcd.views.items() if view.behind_at and name not in unhealthy]
     if unhealthy:
         return Reason.SOME_UNHEALTHY, f"not healthy: {', '.join(sorted(unhealthy))}"
@@ -197,7 +210,7 @@ def degraded_reason(observed: Observation, plan: Plan, state: Health) -> tuple[R
     claims = (claim for name, claim in observed.claims.items() if name in plan.record.voters)
     if plan.record.maintenance.hashes.groups or any(state_in(each.meta.annotations) in BY_HASH for each in claims):
         return Reason.DATA_DIFFERS, "the hashes of the members differ, so clients may read different values"
-    if state.voters < asked and state.failure_tolerance == 0:
+    if state.voters < asked and state.failure_tolerance == 0 and not plan.record.is_guest:
         return (
             Reason.TOO_FEW,
             f"there are {state.voters} voters instead of {asked}, and losing one would lose the quorum",

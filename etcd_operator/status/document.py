@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.cluster import WhenDeleted
-from etcd_operator.api.conditions import Phase
+from etcd_operator.api.conditions import Phase, Reason
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Cluster, Unknown
@@ -22,9 +22,10 @@ from etcd_operator.resources.names import Identity, cluster_endpoint
 from etcd_operator.resources.ownership import CLUSTER_UID, SERVING, TRUE
 from etcd_operator.resources.quantity import quantity
 from etcd_operator.resources.tuning import defaulted_settings
+from etcd_operator.status.adoption import adoption_status
 from etcd_operator.status.backups import backup_health
 from etcd_operator.status.certificates import certificates
-from etcd_operator.status.conditions import conditions, degraded_reason, is_restoring
+from etcd_operator.status.conditions import conditions, degraded_reason, is_restoring, outside_source
 from etcd_operator.status.health import health, is_hibernated, member_phase, members
 from etcd_operator.status.last_known import of_all, of_member
 from etcd_operator.status.network import policies_status
@@ -67,11 +68,12 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
     status: Json = {
         "observedGeneration": cluster.generation,
         "replicas": sum(1 for entry in entries if "role" in entry or entry["name"] not in record.joining),
-        "readyReplicas": state.healthy,
-        "ready": f"{state.healthy}/{cluster.spec.replicas}",
+        "readyReplicas": state.healthy - state.old_healthy,
+        "ready": f"{state.healthy - state.old_healthy}/{cluster.spec.replicas}",
         "selector": f"{CLUSTER_UID}={cluster.meta.uid},{SERVING}={TRUE}",
         "version": _version(observed),
         **record_status(record),
+        "adoption": adoption_status(observed, plan),
         "leader": leader,
         "endpoints": cluster_endpoint(identity, cluster.spec.announced_tls),
         "tls": tls_status(cluster.spec, plan),
@@ -172,7 +174,7 @@ def _defaulted_settings(observed: Observation, record: MembershipRecord) -> list
     ]
 
 
-def _phase(observed: Observation, plan: Plan, state: Health) -> str:
+def _phase(observed: Observation, plan: Plan, state: Health) -> str:  # noqa: PLR0911 - one case for each phase
     cluster = observed.cluster
     if cluster.meta.deleting:
         return Phase.DELETING
@@ -180,6 +182,8 @@ def _phase(observed: Observation, plan: Plan, state: Health) -> str:
         return Phase.PAUSED
     if is_hibernated(observed, state):
         return Phase.HIBERNATED
+    if idle := outside_source(observed, plan):
+        return Phase.ADOPTING if idle[0] is Reason.CHECKING_SOURCE else Phase.CANCELLED
     if is_restoring(plan):
         done = (pod.downloaded for pod in observed.restore_pods.values() if pod.downloaded is not None)
         return " ".join((Phase.RESTORING, *(f"{percent}%" for percent in done)))
@@ -194,7 +198,9 @@ def _by_quorum(observed: Observation, plan: Plan, state: Health) -> Phase:
         return Phase.UNKNOWN
     if not state.has_quorum:
         return Phase.NO_QUORUM
-    return Phase.RUNNING if degraded_reason(observed, plan, state) is None else Phase.DEGRADED
+    if degraded_reason(observed, plan, state) is not None:
+        return Phase.DEGRADED
+    return Phase.ADOPTING if plan.record.is_guest else Phase.RUNNING
 
 
 def _plan(cluster: Cluster, plan: Plan, blocked: tuple[Blocker, ...], *, at: datetime) -> Json:

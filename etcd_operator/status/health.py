@@ -13,6 +13,7 @@ from etcd_operator.resources.names import Identity, member_of
 if TYPE_CHECKING:
     from etcd_operator.etcd.client import Member
     from etcd_operator.observation import Observation
+    from etcd_operator.record.adoption import OldMember
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,13 +21,15 @@ class Health:
     """The number of voters, and how many of them serve linearizable reads.
 
     `agreed` is whether a quorum has just agreed on a member list. `asked` is whether the lack of one means that there
-    is no quorum: a member has responded, or Kubernetes reports that too few run.
+    is no quorum: a member has responded, or Kubernetes reports that too few run. The numbers include the old members
+    of an adoption, of which `old_healthy` serve.
     """
 
     voters: int
     healthy: int
     agreed: bool
     asked: bool
+    old_healthy: int = 0
 
     @property
     def has_quorum(self) -> bool | None:
@@ -54,7 +57,21 @@ def health(observed: Observation) -> Health:
     answered = any(not isinstance(view.status, Unknown) and not view.rejects_operator for view in views.values())
     running = sum(1 for name in voters if (pod := observed.pods.get(name)) is not None and pod.running)
     agreed = not isinstance(observed.etcd.members, Unknown) or (locked_out(observed) and healthy > 0)
-    return Health(len(voters), healthy, agreed=agreed, asked=answered or running < quorum(len(voters)))
+    old = old_voters(observed)
+    size, old_healthy = len(voters) + len(old), sum(each.name in views and views[each.name].healthy for each in old)
+    asked = answered or running + len(old) < quorum(size)
+    return Health(size, healthy + old_healthy, agreed=agreed, asked=asked, old_healthy=old_healthy)
+
+
+def old_voters(observed: Observation) -> list[OldMember]:
+    """Return the old members of an adoption that etcd lists, or that it listed last."""
+    cluster, agreed = observed.cluster, observed.etcd.members
+    if not isinstance(agreed, Unknown):
+        return [each for each in cluster.record.old_members if any(each.id == entry.id for entry in agreed.members)]
+    removed = {
+        each["name"] for each in cluster.status.get("adoption", {}).get("members", ()) if each["state"] == "Removed"
+    }
+    return [each for each in cluster.record.old_members if each.name not in removed]
 
 
 def locked_out(observed: Observation) -> bool:
@@ -69,7 +86,10 @@ def is_hibernated(observed: Observation, state: Health) -> bool:
 
 
 def members(observed: Observation) -> list[tuple[str, Member | None]]:
-    """Return all members by name with etcd's entry. Joining members, and all members without a list, have None."""
+    """Return all members by name with etcd's entry, except for the old members of an adoption.
+
+    Joining members, and all members without a list, have None.
+    """
     cluster = observed.cluster
     identity = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid)
     if isinstance(observed.etcd.members, Unknown):
@@ -77,6 +97,7 @@ def members(observed: Observation) -> list[tuple[str, Member | None]]:
     entries: dict[str, Member | None] = {
         member_of(identity, entry.peer_urls) or entry.name or hex_id(entry.id): entry
         for entry in observed.etcd.members.members
+        if all(entry.id != each.id for each in cluster.record.old_members)
     }
     return [*entries.items(), *((name, None) for name in cluster.record.joining if name not in entries)]
 

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 def recovery(observed: Observation, plan: Plan, memory: LastKnownState) -> Json | None:
     """Return the field; None unless a lost quorum, a rollback or an earlier cluster's volumes block the plan."""
     reasons = {blocker.reason for blocker in plan.blocked}
-    if plan.record.in_place is not None:
+    if plan.record.in_place is not None or observed.cluster.has_source:
         return None
     if (rollback := plan.record.rolled_back) is not None:
         return _rolled_back(observed, rollback)

@@ -87,7 +87,7 @@ ALL = (
         "plan/rules/preconditions.py",
         (
             "a lost record is not replaced while objects exist",
-            "if not (state.record.voters or state.record.pending_cleanup) and remains:",
+            "if not (state.record.voters or state.record.pending_cleanup or state.record.is_guest) and remains:",
             "if not state.record.voters and not remains:",
         ),
         (

@@ -33,8 +33,8 @@ ALL = (
         "plan/planner.py",
         (
             "preconditions are checked before all other rules",
-            "    check_preconditions,\n    record_cluster_id,\n",
-            "    record_cluster_id,\n    check_preconditions,\n",
+            "    check_preconditions,\n    check_source,\n    record_cluster_id,\n",
+            "    check_source,\n    record_cluster_id,\n    check_preconditions,\n",
         ),
         (
             "a decision is saved before any step runs",

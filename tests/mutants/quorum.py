@@ -60,7 +60,7 @@ ALL = (
         ),
         (
             "a learner is promoted only if the new quorum would be healthy",
-            "        and may_promote(membership.size, len(membership.remaining))\n",
+            "        and may_promote(membership.size, membership.lasting())\n",
             "",
         ),
     ),
@@ -68,12 +68,12 @@ ALL = (
         "plan/facts/placement.py",
         (
             "a member is removed only if a quorum remains",
-            "return may_remove_healthy(membership.size, len(membership.remaining | {member}))",
+            "return may_remove_healthy(membership.size, membership.lasting(member))",
             "return True",
         ),
         (
             "an unhealthy member is removed only while a quorum is healthy",
-            "        return may_remove_dead(membership.size, len(membership.in_quorum))\n",
+            "        return may_remove_dead(membership.size, membership.healthy)\n",
             "        return True\n",
         ),
     ),
@@ -107,12 +107,12 @@ ALL = (
         "plan/rules/reconfiguration.py",
         (
             "members are not changed while etcd lists an unmanaged one",
-            "if membership is None or membership.unmanaged:",
+            "if membership is None or (membership.unmanaged and not is_cancelled(state)):",
             "if membership is None:",
         ),
         (
             "there is one learner at a time",
-            "    if membership.learners:\n",
+            "    if membership.learners and not is_parked(state, membership):\n",
             "    if membership.learners and not record.joining:\n",
         ),
         (
@@ -122,7 +122,7 @@ ALL = (
         ),
         (
             "a stopped member is removed only while a quorum is healthy",
-            "SCALE_DOWN, removal) if may_remove_dead(membership.size, len(membership.in_quorum)) else None",
+            "SCALE_DOWN, removal) if may_remove_dead(membership.size, membership.healthy) else None",
             "SCALE_DOWN, removal)",
         ),
         (
@@ -132,7 +132,7 @@ ALL = (
         ),
         (
             "a member that is being drained counts before another one stops",
-            "len(membership.remaining | {name})",
+            "membership.lasting(name)",
             "len(membership.in_quorum)",
         ),
         (
@@ -142,7 +142,7 @@ ALL = (
         ),
         (
             "a lost member is removed only while a quorum is healthy",
-            "if name in membership.in_quorum or not may_remove_dead(membership.size, len(membership.in_quorum)):",
+            "if name in membership.in_quorum or not may_remove_dead(membership.size, membership.healthy):",
             "if name in membership.in_quorum:",
         ),
         (
@@ -153,7 +153,7 @@ ALL = (
         ("only a member that is ready to join is added", "if is_ready_to_join(state, name)]", "]"),
         (
             "no member is added while too few voters are healthy",
-            "    if len(membership.remaining) < needed_to_add(membership.size):\n        return None\n",
+            "    if membership.lasting() < needed_to_add(membership.size):\n        return None\n",
             "",
         ),
     ),

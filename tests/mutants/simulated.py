@@ -111,8 +111,8 @@ FAULTS = (
     Fault(
         "a lost member is removed before its replacement is ready",
         "plan/rules/reconfiguration.py",
-        "if not record.joining or any(is_ready_to_join(state, joining) for joining in record.joining):",
-        "if True:",
+        "if not record.joining or membership.learners or any(",
+        "if True or any(",
         "a volume is lost",
         "I2: no replacement is ready",
     ),

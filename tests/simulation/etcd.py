@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from tests.simulation.kubernetes import ApiServer
     from tests.simulation.process import Launch, Process
     from tests.simulation.raft import DataDirectory, Entry
+    from tests.simulation.source import Source
     from tests.simulation.volumes import Files
 
 Link = frozenset[str]
@@ -60,6 +61,7 @@ class Etcd:
     tick. `databases` are by the UID of the claim, and `alarms` are those of the cluster `alarms_of`, which has started
     a process last. `other_alarms` are by the IDs of the others. Followers in `woken` answer Status as the leader of the
     previous term, like one that hung during an election. HashKV fails for the members in `unhashable`.
+    `source` is how the old members of an adoption run, if there is one.
     """
 
     server: ApiServer
@@ -81,6 +83,7 @@ class Etcd:
     alarms_of: int = 0
     other_alarms: Mapping[int, frozenset[str]] = field(default_factory=dict)
     unhashable: frozenset[str] = frozenset()
+    source: Source | None = None
 
     def copy(self, server: ApiServer) -> Etcd:
         """Return a copy that uses `server` and changes independently."""

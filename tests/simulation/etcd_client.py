@@ -8,9 +8,12 @@ from typing import TYPE_CHECKING
 from etcd_operator.etcd.auth import AuthStatus
 from etcd_operator.etcd.client import KeyspaceHash, Member, MemberList, Read, Status
 from etcd_operator.etcd.errors import UnreachableError
+from etcd_operator.observe.source import ACTIVE_PEERS, FAILED_PROBES, PROBED_SECONDS, PROBES, QUOTA
 from tests.simulation.auth_store import AuthCall, common_name, store_in
 from tests.simulation.changes import Add, Change, Compact, Disarm, Downgrade, MoveLeader, Promote, Remove, Update
 from tests.simulation.dial import dial, dial_voter, rejection_error, timeout_error, where
+from tests.simulation.network import can_dial
+from tests.simulation.source import jwt_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -21,6 +24,8 @@ if TYPE_CHECKING:
     from tests.simulation.process import Process
     from tests.simulation.raft import DataDirectory
     from tests.simulation.wire import Connection
+
+_WRONG_PASSWORD = "authentication failed, invalid user ID or password"  # noqa: S105 - a message of etcd
 
 
 class SimEtcdClient:
@@ -61,7 +66,7 @@ class SimEtcdClient:
             raft_index=length,
             raft_applied_index=length,
             revision=self._applied.get(at.member, data.log.revision),
-            version=process.version,
+            version=view.source.version if process.is_old else process.version,
             db_size=view.database(process).size,
             db_size_in_use=view.database(process).in_use,
             is_learner=process.learns,
@@ -106,7 +111,9 @@ class SimEtcdClient:
     ) -> Read:
         """See `EtcdClient.get`."""
         process = self._dial(at, "Range") if serializable else self._dial_voter(at, "Range")
-        log = (process if serializable else self._leader(at, process, "Range")).data.log
+        data = (process if serializable else self._leader(at, process, "Range")).data
+        _require_user(at, data, "Range")
+        log = data.log
         newest = [(number, put) for number, put in enumerate(log.puts, start=2) if put.key == key][-1:]
         for number, put in newest:
             return Read(put.value, number, log.revision)
@@ -178,6 +185,23 @@ class SimEtcdClient:
         store = self._store(at, "AuthStatus")
         return AuthStatus(store.enabled, store.revision)
 
+    async def authenticate(self, at, login, *, within):  # noqa: ARG002
+        """See `EtcdClient.authenticate`."""
+        if self._store(at, "Authenticate").passwords.get(login.user) != login.password:
+            raise rejection_error(at, "Authenticate", _WRONG_PASSWORD)
+        process = self._dial(at, "Authenticate")
+        return jwt_of(self._etcd.files[process.pod]["token.key"]) if "auth-token" in dict(process.flags) else "simple.1"
+
+    async def metrics(self, at, names, *, within):  # noqa: ARG002
+        """See `EtcdClient.metrics`."""
+        etcd, process = self._agreed, self._dial(at, "Metrics")
+        samples = {(QUOTA, 0): process.quota}
+        for peer in etcd.peers(process):
+            is_dialed = can_dial(etcd, process, peer) and not (process.is_old and etcd.source.one_way)
+            values = {ACTIVE_PEERS: 1, PROBES: FAILED_PROBES, PROBED_SECONDS: 0.001 * is_dialed}
+            samples |= {(name, peer.data.member_id): value for name, value in values.items()}
+        return {key: value for key, value in samples.items() if key[0] in names}
+
     async def users_and_roles(self, at, *, within):  # noqa: ARG002
         """See `EtcdClient.users_and_roles`."""
         store = self._store(at, "UserList")
@@ -196,7 +220,9 @@ class SimEtcdClient:
         self._change(Change(at, AuthCall(change)))
 
     def _store(self, at, call):
-        return store_in(self._leader(at, self._dial_voter(at, call), call).data.log)
+        agreed = self._leader(at, self._dial_voter(at, call), call).data
+        _require_user(at, agreed, call)
+        return store_in(agreed.log)
 
     async def retain_only(self, members: Collection[str]) -> None:
         """See `EtcdClient.retain_only`: there are no connections to close."""
@@ -239,8 +265,11 @@ class SimEtcdClient:
 
 
 def _require_user(at, data, call):
-    if not (at.tls and at.tls.certificate) and store_in(data.log).enabled:
-        raise rejection_error(at, call, "user name is empty")
+    store = store_in(data.log)
+    if (at.tls and at.tls.certificate) or not store.enabled:
+        return
+    if at.login is None or store.passwords.get(at.login.user) != at.login.password:
+        raise rejection_error(at, call, "user name is empty" if at.login is None else _WRONG_PASSWORD)
 
 
 def _minor(minor: int) -> str:

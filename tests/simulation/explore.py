@@ -26,9 +26,6 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-LIMIT = 150
-"""Ticks within which every run must end, however it was disturbed."""
-
 LATEST = timedelta(seconds=WRITE_TIMEOUT)
 """How long a write of the previously active replica may be under way: the Lease is only checked before it."""
 
@@ -121,7 +118,7 @@ class Explorer:
             if mark in proven:
                 break
             met.append(mark)
-            require(world, world.ticks < LIMIT, f"L1: not at its end after {LIMIT} ticks")
+            require(world, world.ticks < world.scenario.limit, f"L1: not at its end after {world.ticks} ticks")
             before = world.copy()
             world.tick()
             self.tally.ticks += 1

@@ -165,8 +165,9 @@ def _without_ignored(value: object) -> object:
 
 def _machines(world: World) -> Iterator[str]:
     etcd, nodes = world.etcd, world.nodes
-    pods = {pod["metadata"]["uid"]: pod["metadata"]["name"] for pod in world.server.list(Kind.POD)}
-    claims = {claim["metadata"]["uid"]: claim["metadata"]["name"] for claim in world.server.list(Kind.CLAIM)}
+    old = {name: name for name in (etcd.source.names if etcd.source else ())}
+    pods = old | {pod["metadata"]["uid"]: pod["metadata"]["name"] for pod in world.server.list(Kind.POD)}
+    claims = old | {claim["metadata"]["uid"]: claim["metadata"]["name"] for claim in world.server.list(Kind.CLAIM)}
     logs = [data.log for data in (*etcd.stored.values(), *(one.data for one in etcd.processes.values()))]
     rank = {length: place for place, length in enumerate(sorted({log.up_to_date for log in logs}))}
     leading = {lead.pod for lead in etcd.leads.values()}
@@ -193,6 +194,7 @@ def _machines(world: World) -> Iterator[str]:
         yield f"results: {sorted(etcd.alarms)} {compacted} {is_new and comparison.groups}"
     yield f"injected: {world.server.injected} {world.server.memory_limit}"
     yield f"store: {world.nodes.store}"
+    yield f"source: {etcd.source}"
     yield f"policy: {world.server.has_policy}"
     yield from (f"held: {name}" for name in nodes.stalled)
     yield from (f"stuck: {name}" for name in nodes.stuck)

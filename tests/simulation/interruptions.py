@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.resources.kinds import Kind
 from tests.simulation import (
     admission,
+    adoptions,
     events,
     in_place_accidents,
     maintenance,
@@ -156,6 +157,7 @@ ALL: dict[str, tuple[Scenario, tuple[Event, ...]]] = {
         *rollbacks.AT_EVERY_MOMENT,
         rotations.AT_EVERY_MOMENT,
         *maintenance.AT_EVERY_MOMENT,
+        *adoptions.AT_EVERY_MOMENT,
         (
             SCALE_UP,
             _during_change(*_member_accidents(3), *_member_accidents(3, 4)[:6], *_member_accidents(0), sizes=(3, 1)),

@@ -187,7 +187,7 @@ def _changes_safely(world: World, change: Change) -> None:
             require(world, member_at(url) in record.joining, f"I1: was not recorded before: {change}")
             ready = Kind.POD in world.stale_kinds or _is_ready_to_join(world, member_at(url))
             require(world, ready, f"I2: the member isn't ready to join: {change}")
-            few = len(known.names) < world.replicas + _surge(world)
+            few = len(known.names - _others(world)) < world.replicas + _surge(world)
             require(world, few or bool(world.stale_kinds), f"I2: adds more members than requested: {change}")
         case Promote(member_id):
             name = known.name_of(member_id)
@@ -213,6 +213,8 @@ def _changes_safely(world: World, change: Change) -> None:
 
 def _removes_safely(world: World, known: ActualState, change: Change, member_id: int) -> None:
     name, record = known.name_of(member_id), world.record
+    if name in _others(world):  # adoption_invariants.py has the rules
+        return
     if name in known.learners:
         wanted = name in record.joining and len(record.voters) < world.replicas and name not in _lost(world)
         require(world, not wanted, f"I3: removes a learner that is wanted: {change}")
@@ -224,7 +226,7 @@ def _removes_safely(world: World, known: ActualState, change: Change, member_id:
     require(world, recorded or name not in known.names, f"I1: was not recorded before: {change}")
     remaining = known.healthy - {name}
     require(world, len(remaining) >= quorum(known.size - 1), f"I1: no quorum is left after: {change}")
-    if recorded and len(record.voters) <= world.replicas:
+    if recorded and len(record.voters) <= world.replicas and not (record.adoption and record.adoption.is_cancelled):
         # A member's peers may reach it while neither the operator nor Kubernetes does.
         silent = name not in known.healthy or name in world.unreachable
         require(world, silent, f"I3: removes a healthy member that is wanted: {change}")
@@ -233,8 +235,13 @@ def _removes_safely(world: World, known: ActualState, change: Change, member_id:
         allowed = not volume or unsure or _needs_another_volume(world, name) or is_requested(world, name)
         require(world, allowed, f"I1: replaces a member for its volume: {change}")
         ready = any(_is_ready_to_join(world, one) or _finds_no_place(world, one) for one in record.joining)
-        sure = ready or name in world.history.made_room or not record.joining or world.stale_kinds
+        sure = ready or known.learners or name in world.history.made_room or not record.joining or world.stale_kinds
         require(world, bool(sure), f"I2: no replacement is ready: {change}")
+
+
+def _others(world: World) -> set[str]:
+    """Return the old members of an adoption."""
+    return set() if world.etcd.source is None else {*world.etcd.source.names}
 
 
 def _surge(world: World) -> int:
@@ -510,7 +517,7 @@ def check_always(world: World) -> History:
     for process in world.etcd.processes.values():
         own = process.data.name == process.member
         require(world, own, f"I8: {process.member} runs on the data of {process.data.name}")
-        past = f"//{NAME}." not in process.client_url
+        past = f"//{NAME}." not in process.client_url and not process.is_old
         require(world, not past, f"clients that read the member list reach {process.member} without the Service")
     running = [process.member for process in world.etcd.processes.values()]
     twice = {member for member in running if running.count(member) > 1}

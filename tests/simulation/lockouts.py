@@ -45,7 +45,7 @@ def encoded(data: Mapping[str, bytes]) -> dict[str, str]:
 
 def nobody_is_locked_out(world: World) -> None:
     """Require that every new connection would work, also if etcd restarted now with the files that it has mounted."""
-    running, clients = list(world.etcd.processes.values()), dict(_clients(world))
+    running, clients = [one for one in world.etcd.processes.values() if not one.is_old], dict(_clients(world))
     for one in running:
         for other in running:
             _may_dial(world, one, other)

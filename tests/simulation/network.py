@@ -50,7 +50,7 @@ def shakes_hands(etcd: Etcd, other: Process, shown: bytes | None, *, trust: byte
 def has_address(etcd: Etcd, process: Process) -> bool:
     """Return whether the host of the process's peer URL leads to it."""
     service = etcd.server.find(Kind.SERVICE, process.namespace, process.peer_url.split("/")[2].split(".")[0])
-    return service is not None and _is_backend(etcd.server, service["spec"]["selector"], process)
+    return process.is_old or (service is not None and _is_backend(etcd.server, service["spec"]["selector"], process))
 
 
 def has_no_pod(server: ApiServer, process: Process) -> bool:
@@ -59,7 +59,7 @@ def has_no_pod(server: ApiServer, process: Process) -> bool:
     Its connections stay, but no new one can be opened to it.
     """
     pod = server.find(Kind.POD, process.namespace, process.member)
-    return pod is None or pod["metadata"]["uid"] != process.pod
+    return not process.is_old and (pod is None or pod["metadata"]["uid"] != process.pod)
 
 
 def _is_backend(server: ApiServer, selector: dict[str, str], process: Process) -> bool:

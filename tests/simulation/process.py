@@ -13,6 +13,9 @@ if TYPE_CHECKING:
     from etcd_operator.etcd.client import Member
     from tests.simulation.raft import DataDirectory
 
+ELSEWHERE = "legacy"
+"""The namespace of the old members of an adoption."""
+
 
 def file_of(flags: Mapping[str, str], *names: str) -> str:
     """Return the name of the file that the first of these flags names; empty if none is set."""
@@ -53,6 +56,7 @@ class Process:
     It writes a snapshot when it has more than `snapshot_count` entries since the last one. It reads CAs when it starts,
     and certificates at each handshake (docs/reference/etcd-behavior.md#tls-and-dns). `serves_peers_with`,
     `dials_with` and `trusts_peers_with` name files. With `auto_tls`, it trusts every peer.
+    It `replays_logins` if it has started without a log.
     """
 
     namespace: str
@@ -74,6 +78,13 @@ class Process:
     dials_with: str = ""
     trusts_peers_with: str = ""
     auto_tls: bool = False
+    flags: tuple[tuple[str, str], ...] = ()
+    replays_logins: bool = False
+
+    @property
+    def is_old(self) -> bool:
+        """Whether it belongs to the source of an adoption."""
+        return self.namespace == ELSEWHERE
 
     @property
     def minor(self) -> int:

@@ -47,7 +47,8 @@ class Scenario:
 
     The scenario is disturbed only after `disturbed_after` of its events: other scenarios cover the time before. It has
     ended when nothing has changed for `settle_time`, which must be longer than any timeout that it waits for.
-    `always` is checked after every tick, and `each_call` before each call of the operator.
+    `always` is checked after every tick, and `each_call` before each call of the operator. Every run must end within
+    `limit` ticks, however it was disturbed.
     """
 
     name: str
@@ -59,3 +60,4 @@ class Scenario:
     settle_time: timedelta = timedelta()
     always: Callable[[World], None] = nothing
     each_call: Callable[[World, Call | Change], None] = lambda _world, _call: None
+    limit: int = 150

@@ -5,6 +5,7 @@ from __future__ import annotations
 from tests.simulation import (
     accidents,
     admission,
+    adoptions,
     creations,
     hibernations,
     in_place,
@@ -46,6 +47,7 @@ ALL = (
     *accidents.RENEWED,
     *accidents.POLICIES,
     *admission.ALL,
+    *adoptions.ALL,
     *maintenance.ALL,
     *membership.ALL,
     *hibernations.ALL,

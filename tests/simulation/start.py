@@ -53,6 +53,8 @@ def create_process(launch: Launch, data: DataDirectory | None) -> Process | Exit
         dials_with=file_of(flags, "peer-client-cert-file", "peer-cert-file") or lent,
         trusts_peers_with=file_of(flags, "peer-trusted-ca-file"),
         auto_tls="peer-auto-tls" in flags,
+        flags=tuple(flags.items()),
+        replays_logins=data is None or not data.log.entries,
         data=DataDirectory(flags["name"], 0, 0) if data is None else data,
     )
 

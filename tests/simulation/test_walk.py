@@ -12,7 +12,7 @@ from tests.simulation.walk.histories import History, draw
 from tests.simulation.walk.runner import run, run_seeds
 from tests.simulation.walk.shrink import shrink
 
-SEEDS = range(240)
+SEEDS = range(256)
 
 
 @pytest.fixture(scope="module")

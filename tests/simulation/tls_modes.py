@@ -40,10 +40,10 @@ def has_its_modes(world):
     encrypts, verifies, peers = (
         tls["client"] in {"Mutual", "Server"},
         tls["client"] == "Mutual",
-        tls["peer"] == "Mutual",
+        tls["peer"] in {"Mutual", "Adopted"},
     )
     schemes = {"https"} | ({"http"} if tls.get("allowPlaintext") else set()) if encrypts else {"http"}
-    for one in world.etcd.processes.values():
+    for one in (each for each in world.etcd.processes.values() if not each.is_old):
         found = (
             set(one.client_schemes),
             bool(one.client_trust),

@@ -30,11 +30,13 @@ from etcd_operator.runtime.lease import MAX_BYTES
 from etcd_operator.runtime.metrics import Metrics
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
 from tests.simulation import (
+    adoption_invariants,
     auth_invariants,
     invariants,
     maintenance_invariants,
     restore_invariants,
     rollback_invariants,
+    source,
     streamer,
 )
 from tests.simulation.certificates import Handshakes
@@ -349,6 +351,7 @@ class World:
             _steps=Calls(),
             history=_copy(self.operator.history),
             users=replace(self.operator.users),
+            source=replace(self.operator.source),
             stream=replace(self.operator.stream, ask=self._ask_streamer),
             _events=Calls(),
             memory=_memory(fate.lease) if fate.frozen else _copy(self.operator.memory),
@@ -407,7 +410,7 @@ class World:
         last, status = self.statuses[-1] if self.statuses else {}, self.status
         if last.get("restore", {}).get("phase") != "Complete":
             self.replicas_when_restored = self.replicas
-        if any(last.get(part) != status.get(part) for part in ("membership", "restore", "clusterID")):
+        if any(last.get(part) != status.get(part) for part in ("membership", "restore", "clusterID", "adoption")):
             self.statuses = (*self.statuses, status)
         if self.lineage.running and not self.lineage.completed:
             self.snapshots = (*self.snapshots, self.observed)
@@ -424,6 +427,7 @@ class World:
             rollback_invariants.check_call(self, call)
             maintenance_invariants.check_call(self, call)
             auth_invariants.check_call(self, call)
+            adoption_invariants.check_call(self, call)
             self.scenario.each_call(self, call)
         except invariants.Violated as violated:
             self._violated = violated  # the operator may report another error of the same reconcile
@@ -437,10 +441,13 @@ class World:
         self.etcd.first_starts = ()
         expand_volumes(self.server, self.etcd, mounted=self.nodes.mounted(), stuck=self.nodes.stuck)
         self.nodes.step()
+        if self.etcd.source is not None:
+            source.advance(self)
         self.etcd.settle()
         take_backups(self.server, self.etcd)
         self._write_next_key()
         restore_invariants.check_always(self)
+        adoption_invariants.check_always(self)
         self.scenario.always(self)
         self.history = invariants.check_always(self)
 
@@ -459,11 +466,14 @@ class World:
         service = self.server.find(Kind.SERVICE, NAMESPACE, NAME)
         pod = self._backend(service) if service is not None else None
         if pod is None or ENDPOINTS not in data:
-            return False
+            return self.etcd.source is not None and source.write(self, key, value)
         host = data[ENDPOINTS].decode().split("/")[2].partition(":")[0]
         tls = None
         if data[ENDPOINTS].startswith(b"https:"):
-            tls = Tls(data[CA_BUNDLE], data.get(CERTIFICATE), data.get(KEY), host)
+            # Until the client certificate has a user, applications of an adopted etcd keep the user that they have.
+            has_user = self.etcd.source is None or self.status.get("auth", {}).get("synced")
+            login = data if has_user else secret_data(self.server, NAMESPACE, f"{NAME}-operator")
+            tls = Tls(data[CA_BUNDLE], login.get(CERTIFICATE), login.get(KEY), host)
         endpoint = Endpoint(pod["metadata"]["name"], f"{pod['status']['podIP']}:2379", tls)
         client = SimEtcdClient(self.etcd, Connection(Disturbance(), self._on_send))
         try:

@@ -28,7 +28,7 @@ from etcd_operator.record import (
     read_record,
     record_status,
 )
-from etcd_operator.record.adoption import Adoption, OldMember, Tokens
+from etcd_operator.record.adoption import Adoption, OldMember, Replayed, Tokens
 from etcd_operator.record.choices import choices_status, with_saved_choices
 from etcd_operator.record.maintenance import HashCheck, Maintenance, Move, Round, RoundCause, Turn
 from etcd_operator.record.users import AuthRecord, auth_fields, read_auth
@@ -78,7 +78,7 @@ ONE_CLUSTER = MembershipRecord(
     abandoned=(("e", "node"),),
     rollback=Rollback(9, "a", 5, NOW, ("a",), ("b",), LATER),
     maintenance=MAINTENANCE,
-    adoption=Adoption(AdoptionPhase.HOLDING, (OldMember(0xA1, "old-0"),), Tokens.JWT, "a"),
+    adoption=Adoption(AdoptionPhase.HOLDING, (OldMember(0xA1, "old-0"),), Tokens.JWT, "a", "key", Replayed("c", "uid")),
 )
 FULL = replace(ONE_CLUSTER, in_place=InPlace("r", "uid", InPlacePhase.STARTING, ONE_CLUSTER, 9, "starting", "words"))
 COMPLETE = replace(ONE_CLUSTER, restore=replace(RESTORE, phase=RestorePhase.COMPLETE))

@@ -82,6 +82,7 @@ spec:
               message: "status.clusterID can't change once it is set: use the previous value"
             - rule: >-
                 has(oldSelf.status) && has(oldSelf.status.clusterID) && has(oldSelf.status.tls) ||
+                has(oldSelf.status) && has(oldSelf.status.adoption) && oldSelf.status.adoption.phase == 'Checking' ||
                 (self.spec.tls.client == 'Off' ? 'Disabled' : self.spec.tls.client) ==
                 (oldSelf.spec.tls.client == 'Off' ? 'Disabled' : oldSelf.spec.tls.client) &&
                 (self.spec.tls.peer in ['Disabled', 'Off']) == (oldSelf.spec.tls.peer in ['Disabled', 'Off']) &&
@@ -91,6 +92,53 @@ spec:
               message: >-
                 the TLS modes can change only once the cluster has started, and the operator has written status.tls:
                 use the previous values of client, peer and allowPlaintext
+            - rule: >-
+                has(oldSelf.status) && has(oldSelf.status.adoption) && oldSelf.status.adoption.phase == 'Checking' ||
+                (has(oldSelf.spec.auth) && has(oldSelf.spec.auth.tokenKeySecretName) ?
+                has(self.spec.auth) && has(self.spec.auth.tokenKeySecretName) && has(self.spec.auth.tokenSignMethod) &&
+                has(self.spec.auth.tokenTTL) && self.spec.auth.tokenKeySecretName == oldSelf.spec.auth.tokenKeySecretName &&
+                self.spec.auth.tokenSignMethod == oldSelf.spec.auth.tokenSignMethod &&
+                self.spec.auth.tokenTTL == oldSelf.spec.auth.tokenTTL :
+                !has(self.spec.auth) || !has(self.spec.auth.tokenKeySecretName))
+              fieldPath: .spec.auth
+              message: >-
+                all members must issue the same kind of token, so tokenKeySecretName, tokenSignMethod and tokenTTL
+                can't be added, changed or removed: use the previous values
+            - rule: oldSelf.spec.tls.peer == 'Adopted' || self.spec.tls.peer != 'Adopted'
+              fieldPath: .spec.bootstrap.adopt
+              message: "only a new cluster can adopt a running etcd: create another EtcdCluster"
+            - rule: >-
+                oldSelf.spec.tls.peer != 'Adopted' || self.spec.tls.peer == 'Adopted' ||
+                has(oldSelf.status) && has(oldSelf.status.tls) &&
+                (!has(oldSelf.status.adoption) || oldSelf.status.adoption.phase == 'Complete')
+              fieldPath: .spec.bootstrap.adopt
+              message: >-
+                keep bootstrap.adopt and tls.peer: Adopted until status.adoption.phase is Complete. To give up, set
+                bootstrap.adopt.stage to Cancel
+            - rule: >-
+                !has(oldSelf.status) || !has(oldSelf.status.clusterID) || !has(oldSelf.spec.bootstrap) ||
+                !has(oldSelf.spec.bootstrap.adopt) || !has(self.spec.bootstrap) || !has(self.spec.bootstrap.adopt) ||
+                self.spec.bootstrap.adopt.clusterID == oldSelf.spec.bootstrap.adopt.clusterID &&
+                self.spec.bootstrap.adopt.peerTLS == oldSelf.spec.bootstrap.adopt.peerTLS
+              fieldPath: .spec.bootstrap.adopt
+              message: "clusterID and peerTLS can't change once the source has passed the checks: use the previous values"
+            - rule: >-
+                !has(oldSelf.status) || !has(oldSelf.status.adoption) || self.spec.replicas == oldSelf.spec.replicas ||
+                oldSelf.status.adoption.phase in ['Checking', 'Securing', 'Complete']
+              fieldPath: .spec.replicas
+              message: "replicas can't change until the last old member has left: use the previous value"
+            - rule: >-
+                !has(oldSelf.status) || !has(oldSelf.status.adoption) || !has(self.spec.bootstrap) ||
+                !has(self.spec.bootstrap.adopt) || self.spec.bootstrap.adopt.stage != 'Cancel' ||
+                !(oldSelf.status.adoption.phase in ['Draining', 'Securing', 'Complete'])
+              fieldPath: .spec.bootstrap.adopt.stage
+              message: "the adoption is being finished, and can't be cancelled any more: use Finish"
+            - rule: >-
+                !has(oldSelf.status) || !has(oldSelf.status.adoption) || !has(self.spec.bootstrap) ||
+                !has(self.spec.bootstrap.adopt) || self.spec.bootstrap.adopt.stage == 'Cancel' ||
+                oldSelf.spec.bootstrap.adopt.stage != 'Cancel' || !(oldSelf.status.adoption.phase in ['Cancelling', 'Cancelled'])
+              fieldPath: .spec.bootstrap.adopt.stage
+              message: "the adoption is cancelled: to start again, wait for the phase Cancelled, and create a new EtcdCluster"
           properties:
             apiVersion: {type: string}
             kind: {type: string}
@@ -128,16 +176,26 @@ spec:
                     has(self.auth.tokenKeySecretName) == has(self.auth.tokenTTL)
                   fieldPath: .auth
                   message: set all of tokenKeySecretName, tokenSignMethod and tokenTTL, or none of them
-                - rule: >-
-                    has(oldSelf.auth) && has(oldSelf.auth.tokenKeySecretName) ?
-                    has(self.auth) && has(self.auth.tokenKeySecretName) && has(self.auth.tokenSignMethod) &&
-                    has(self.auth.tokenTTL) && self.auth.tokenKeySecretName == oldSelf.auth.tokenKeySecretName &&
-                    self.auth.tokenSignMethod == oldSelf.auth.tokenSignMethod && self.auth.tokenTTL == oldSelf.auth.tokenTTL :
-                    !has(self.auth) || !has(self.auth.tokenKeySecretName)
-                  fieldPath: .auth
+                - rule: (self.tls.peer == 'Adopted') == (has(self.bootstrap) && has(self.bootstrap.adopt))
+                  fieldPath: .tls.peer
                   message: >-
-                    all members must issue the same kind of token, so tokenKeySecretName, tokenSignMethod and tokenTTL
-                    can't be added, changed or removed: use the previous values
+                    bootstrap.adopt and tls.peer: Adopted belong together: set both, or after the adoption remove the first
+                    and set tls.peer to Mutual
+                - rule: self.tls.peer != 'Adopted' || self.replicas >= 3
+                  fieldPath: .replicas
+                  message: "with fewer members, stopping the last old one would lose the quorum: use 3 or more with bootstrap.adopt"
+                - rule: self.tls.peer != 'Adopted' || has(self.etcd.autoCompaction.retention)
+                  fieldPath: .etcd.autoCompaction.retention
+                  reason: FieldValueRequired
+                  message: >-
+                    a new member may become the leader, and then compacts the source's history: set the source's retention,
+                    or 87600h if it doesn't compact
+                - rule: >-
+                    !has(self.networkPolicy) || !has(self.bootstrap) || !has(self.bootstrap.adopt) ||
+                    has(self.bootstrap.adopt.peers)
+                  fieldPath: .bootstrap.adopt.peers
+                  reason: FieldValueRequired
+                  message: "networkPolicy would keep the old members out: select them here"
                 - rule: >-
                     self.tls.client in ['Mutual', 'Server'] ||
                     !(has(self.tls.clientCASecretName) || has(self.tls.serverSecretName) || has(self.tls.extraNames))
@@ -887,10 +945,11 @@ spec:
                     peer:
                       description: |-
                         The TLS mode between members. Disabled (or "Off", in quotes) means plaintext without
-                        authentication. A change restarts each member twice.
+                        authentication. A change restarts each member twice. Adopted is required with bootstrap.adopt, and
+                        means the source's mode at first and Mutual in the end.
                       type: string
                       default: Mutual
-                      enum: [Mutual, Disabled, "Off"]
+                      enum: [Mutual, Disabled, "Off", Adopted]
                     allowPlaintext:
                       description: |-
                         Whether members also accept clients without TLS on the same port, while applications move from
@@ -1296,9 +1355,80 @@ spec:
                 bootstrap:
                   description: |-
                     How the cluster gets its initial data. By default, it starts empty. This field has no effect after
-                    etcd has started, and you can then remove it.
+                    etcd has started, and you can then remove it. An adoption needs it until the adoption is complete.
                   type: object
+                  x-kubernetes-validations:
+                    - rule: "!has(self.adopt) || !has(self.restore)"
+                      message: set either adopt or restore
                   properties:
+                    adopt:
+                      description: |-
+                        Takes over a running etcd, the source, without downtime. New members join it, and you then stop the
+                        old ones. kubectl etcd adopt writes these settings.
+                      type: object
+                      required: [endpoints, clusterID]
+                      x-kubernetes-validations:
+                        - rule: (self.peerTLS == 'Mutual') == has(self.peerSecretName)
+                          fieldPath: .peerSecretName
+                          message: "set it with peerTLS: Mutual, and only then"
+                      properties:
+                        endpoints:
+                          description: One client URL for each old member. The operator must be able to resolve them.
+                          type: array
+                          minItems: 1
+                          maxItems: 9
+                          x-kubernetes-list-type: set
+                          items:
+                            type: string
+                            maxLength: 270
+                            x-kubernetes-validations:
+                              - rule: >-
+                                  self.matches('^https?://([a-zA-Z0-9][-a-zA-Z0-9.]*|[[][0-9a-fA-F:]+[]]):[1-9][0-9]{0,4}$') &&
+                                  isURL(self) && int(url(self).getPort()) < 65536
+                                message: write a URL with a port and without a path, such as http://etcd-0.etcd.shop.svc:2379
+                        clusterID:
+                          description: The source's cluster ID in hexadecimal.
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[0-9a-f]*[1-9a-f][0-9a-f]*$')
+                              message: write the ID in lower-case hexadecimal, such as "7204fac616419f6d"
+                        credentialsSecretName:
+                          description: |-
+                            The name of a Secret with what the operator needs to connect as root: username and password,
+                            ca.crt, tls.crt and tls.key. It must have the label etcd-operator.dev/adopt-for with this
+                            cluster's name.
+                          type: string
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
+                        peerTLS:
+                          description: |-
+                            How the old members connect to each other: without TLS, with --peer-auto-tls, or with
+                            certificates of a CA.
+                          type: string
+                          default: Disabled
+                          enum: [Disabled, Auto, Mutual]
+                        peerSecretName:
+                          description: |-
+                            The name of a Secret with the source's peer CA in ca.crt, and two certificates of that CA: tls.crt
+                            and tls.key for *.NAMESPACE.svc, and dial.crt and dial.key without names. It needs the same
+                            label as credentialsSecretName.
+                          type: string
+                          maxLength: 253
+                          pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$'
+                        peers:
+                          description: The NetworkPolicyPeers that select the old members. Required with spec.networkPolicy.
+                          type: array
+                          minItems: 1
+                          maxItems: 32
+                          items: *peer
+                        stage:
+                          description: |-
+                            With Hold, both sides serve. Finish lets you stop the old members, and can't be taken back.
+                            Cancel removes the new members.
+                          type: string
+                          default: Hold
+                          enum: [Hold, Finish, Cancel]
                     restore:
                       description: |-
                         Starts the cluster from a backup. If the source has a change stream and path doesn't name a single
@@ -2001,6 +2131,50 @@ spec:
                         properties:
                           revision: {type: integer, format: int64}
                           at: {type: string, format: date-time}
+                adoption: &adoption
+                  description: How far the adoption of bootstrap.adopt has come.
+                  type: object
+                  required: [phase]
+                  properties:
+                    phase: {type: string, description: "Checking, Joining, Holding, Draining, Securing, Complete, Cancelling or Cancelled."}
+                    source:
+                      description: The old members at the start of the adoption.
+                      type: array
+                      items:
+                        type: object
+                        required: [id, name]
+                        properties:
+                          id: {type: string}
+                          name: {type: string}
+                    tokens: {type: string, description: "What a login at the source returns: Simple or JWT, or Unused without authentication."}
+                    keyDigest: {type: string, description: A hash of the public key of the JWTs.}
+                    interference: {type: string, description: A new member that someone else has removed.}
+                    replayed:
+                      description: The last learner that had to restart to forget simple tokens, and its Pod before that.
+                      type: object
+                      required: [member, podUID]
+                      properties:
+                        member: {type: string}
+                        podUID: {type: string}
+                    members:
+                      description: The current state of the old members.
+                      type: array
+                      items:
+                        type: object
+                        required: [id, name, state]
+                        properties:
+                          id: {type: string}
+                          name: {type: string}
+                          state: {type: string, description: "Healthy, Unhealthy, Stopped or Removed."}
+                          leader: {type: boolean}
+                    next:
+                      description: What you have to do next.
+                      type: object
+                      required: [action, message]
+                      properties:
+                        action: {type: string, description: "Consent, Finish, StopMember, RemoveField or Delete."}
+                        member: {type: string}
+                        message: {type: string}
                 inPlace:
                   description: |-
                     The EtcdRestore that is replacing the cluster's data. The clusterID, membership and restore fields
@@ -2017,6 +2191,7 @@ spec:
                     message: {type: string}
                     clusterID: {type: string}
                     maintenance: *maintenance
+                    adoption: *adoption
                     membership: *membership
                     restore: *restore
                 recovery:

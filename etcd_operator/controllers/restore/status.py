@@ -160,7 +160,7 @@ def _outlived(observed: RestoreObservation) -> Json | None:
     return _only(Phase.REJECTED, message) | {"clusterID": observed.status["clusterID"]}
 
 
-def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
+def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:  # noqa: PLR0911 - one case for each reason
     """Return why the restore is rejected, or what it waits for."""
     spec, record, name = observed.spec, cluster.record, cluster.meta.name
     if (run := record.in_place) is not None:
@@ -173,6 +173,12 @@ def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:
                 ),
             )
         return _only(Phase.PENDING, f"waiting until EtcdRestore {run.name} is cancelled")
+    if cluster.has_source:
+        message = (
+            f"{name} has bootstrap.adopt, and the operator can't stop the old members for a restore. Finish the "
+            "adoption first, or restore into an EtcdCluster without bootstrap.adopt"
+        )
+        return _only(Phase.REJECTED, message)
     if record.accepts_clients and record.cluster_id != spec.cluster_id:
         message = (
             f"spec.clusterID is {hex_id(spec.cluster_id)}, but {name} has the ID {hex_id(record.cluster_id or 0)}, so "

@@ -44,7 +44,8 @@ def is_comparison_due(state: ClusterState, membership: Membership) -> bool:
 
 def can_compare(state: ClusterState) -> bool:
     """Return whether the members may have data of clients, and the status can keep the result of a comparison."""
-    return state.record.accepts_clients and not state.observed.cluster.reported.drops_fields
+    record = state.record
+    return record.accepts_clients and not record.is_guest and not state.observed.cluster.reported.drops_fields
 
 
 def is_proven_redundant(state: ClusterState, member: str) -> bool:

@@ -26,6 +26,8 @@ _CLOCKS_DIFFER = timedelta(seconds=30)
 def may_start(state: ClusterState, spec: RestoreSpec) -> bool:
     """Return whether the EtcdRestore names this very cluster, so that one which is applied again does nothing."""
     record = state.record
+    if state.observed.cluster.has_source:  # the operator can't stop the old members
+        return False
     if record.accepts_clients:
         return spec.cluster_id == record.cluster_id and not is_needless(state, spec)
     source = spec.source.volumes

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import may_promote
 from etcd_operator.observation import Cause, Unknown
+from etcd_operator.plan.facts.adoption import may_vote
 from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
 from etcd_operator.plan.facts.placement import has_image
 
@@ -30,8 +31,9 @@ def _is_promotable(state: ClusterState, membership: Membership, name: str) -> bo
         and pod is not None
         and not pod.meta.deleting
         and bootstrap_disabled(state, name)
-        and may_promote(membership.size, len(membership.remaining))
+        and may_promote(membership.size, membership.lasting())
         and not membership.unmanaged
+        and may_vote(state, membership, name)
     )
 
 
@@ -50,8 +52,17 @@ def is_ready_to_join(state: ClusterState, joining: str) -> bool:
     if not (pod.pulls_image_first or has_image(state, joining)) or state.changed_settings(pod):
         return False
     node = None if isinstance(observed.nodes, Unknown) else observed.nodes.get(pod.node or "")
-    alive = {url for name in membership.in_quorum for url in membership.voters[name].peer_urls}
+    alive = {*membership.healthy_urls()}
     return not alive.isdisjoint(pod.start_check_peers) and (node is None or node.ready)
+
+
+def has_started(state: ClusterState, joining: str) -> bool:
+    """Return whether the joining member's etcd has run, so that etcd has listed it before.
+
+    Pods are read before the member list. So if it runs and isn't listed, someone has removed it.
+    """
+    pod = state.observed.pods.get(joining)
+    return bootstrap_disabled(state, joining) or (pod is not None and pod.etcd_has_run)
 
 
 def finds_no_place(state: ClusterState, joining: str) -> bool:

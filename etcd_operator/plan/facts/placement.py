@@ -40,8 +40,8 @@ def removal_candidate(state: ClusterState, membership: Membership) -> str | None
 def can_remove(membership: Membership, member: str) -> bool:
     """Return whether the healthy voters without `member` are still a quorum."""
     if member not in membership.in_quorum:
-        return may_remove_dead(membership.size, len(membership.in_quorum))
-    return may_remove_healthy(membership.size, len(membership.remaining | {member}))
+        return may_remove_dead(membership.size, membership.healthy)
+    return may_remove_healthy(membership.size, membership.lasting(member))
 
 
 def leaving_members(state: ClusterState) -> tuple[str, ...]:

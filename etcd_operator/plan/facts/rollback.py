@@ -64,7 +64,7 @@ def _detected(state: ClusterState) -> Rollback | None:
 def _prevented(state: ClusterState) -> Rollback | None:
     """Return a rollback of so many volumes that the others have no quorum. The start check has refused them."""
     refused, highest = outdated(state), state.observed.etcd.highest
-    if not refused or len(state.record.voters) - len(refused) >= _quorum(state):
+    if not refused or len(_voters(state)) - len(refused) >= _quorum(state):
         return None
     known = [(minimum_revision(state, name), name) for name in refused]
     expected, member = max(known if highest is None else [*known, (highest.revision, highest.member)])
@@ -74,7 +74,7 @@ def _prevented(state: ClusterState) -> Rollback | None:
 
 def _is_confirmed(state: ClusterState) -> bool:
     """Return whether a quorum of the recorded voters has the highest revision."""
-    views = (state.observed.etcd.views.get(name) for name in state.record.voters)
+    views = (state.observed.etcd.views.get(name) for name in _voters(state))
     return sum(view is not None and view.healthy and view.behind_at is None for view in views) >= _quorum(state)
 
 
@@ -88,7 +88,13 @@ def _was_a_minority(state: ClusterState, rollback: Rollback) -> bool:
 
 def _quorum(state: ClusterState) -> int:
     """Return the quorum. A member list from an earlier time may be shorter than the record."""
-    return quorum(max(len(state.record.voters), 0 if state.membership is None else state.membership.size))
+    return quorum(max(len(_voters(state)), 0 if state.membership is None else state.membership.size))
+
+
+def _voters(state: ClusterState) -> tuple[str, ...]:
+    """Return the recorded voters, with those old members of an adoption that aren't known to be removed."""
+    record, membership = state.record, state.membership
+    return *record.voters, *((each.name for each in record.old_members) if membership is None else membership.source)
 
 
 def candidates(cluster: Cluster, rollback: Rollback) -> list[str]:

@@ -209,6 +209,7 @@ class _Moment:
             replaces=tuple(dict.fromkeys((*old.replaces, *earlier_uids(self.state, request.spec)))),
             former_clusters=(*old.former_clusters, replaced)[-REPLACED_KEPT:],
             abandoned=old.abandoned,
+            adoption=old.adoption,
             maintenance=Maintenance(request=old.maintenance.request),
         )
         return replace(plan, record=record)

@@ -56,7 +56,7 @@ BASES_APART = timedelta(seconds=30)
 def back_up(state: ClusterState) -> Plan | None:
     """Create the backups that are due, and delete those that were skipped or failed long ago."""
     settings, backups = state.observed.cluster.spec.backup, state.observed.backups
-    if settings is None or isinstance(backups, Unknown) or not state.record.accepts_clients:
+    if settings is None or isinstance(backups, Unknown) or not state.record.accepts_clients or state.record.is_guest:
         return None
     extra = tuple(_after_restore(state, settings, backups)) or tuple(_after_dismissal(state, settings, backups))
     due = extra or tuple(_scheduled(state, settings, backups)) or _for_stream(state, settings, backups)

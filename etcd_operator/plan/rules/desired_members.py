@@ -14,10 +14,11 @@ from etcd_operator.api.cluster import WhenScaled
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import may_remove_dead
 from etcd_operator.observation import Cause, Unknown
-from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
+from etcd_operator.plan.facts.adoption import is_cancelled, wanted_members
 from etcd_operator.plan.facts.corruption import is_expendable
 from etcd_operator.plan.facts.data_state import may_have_data
 from etcd_operator.plan.facts.hashes import is_proven_redundant
+from etcd_operator.plan.facts.joining import has_started
 from etcd_operator.plan.facts.loss import loss, node_is_back
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
@@ -47,7 +48,7 @@ def sync_membership(state: ClusterState) -> Plan | None:
     record = state.record
     votes = tuple(name for name in membership.voters if name not in record.voters)
     removed = tuple(name for name in record.voters if _removed_from_etcd(state, membership, name))
-    dropped = tuple(name for name in record.joining if name not in membership.entries and _has_started(state, name))
+    dropped = tuple(name for name in record.joining if name not in membership.entries and has_started(state, name))
     if not (votes or removed or dropped):
         return None
     ours = record.removing.member if record.removing is not None else None
@@ -101,7 +102,7 @@ def select_members(state: ClusterState) -> Plan | None:
     reason disappears before etcd's list has changed, it stays.
     """
     membership = state.membership
-    if membership is None or any(not entry.is_learner for entry in membership.unmanaged):
+    if membership is None or is_cancelled(state) or any(not entry.is_learner for entry in membership.unmanaged):
         return None
     record = state.record
     wanted = _with_joining(state, membership, replace(record, removing=_removal(state, membership)))
@@ -124,14 +125,14 @@ def _removal(state: ClusterState, membership: Membership) -> Removal | None:
     chosen = record.removing
     if chosen is not None and _is_allowed(state, chosen) and _still_holds(state, membership, chosen):
         return chosen
-    if len(record.voters) > spec.replicas and not hold(state, Operation.CHANGE_MEMBERS):
+    if len(record.voters) > spec.replicas and not hold(state, Operation.CHANGE_MEMBERS, Operation.RESTART):
         leaving = removal_candidate(state, membership)
         if leaving is None or not can_remove(membership, leaving) or _is_new_replacement(state, membership, leaving):
             return None
         too_many = f"spec.replicas is {spec.replicas}, and there are {len(record.voters)} members"
         why = replacement_reason(state, leaving) or too_many
         return Removal(leaving, RemovalCause.SCALE_DOWN, why, retain_volume=_may_be_needed(state, leaving))
-    if not may_remove_dead(membership.size, len(membership.in_quorum)):
+    if not may_remove_dead(membership.size, membership.healthy):
         return None
     return next((each for each in _lost_members(state, membership) if _is_allowed(state, each)), None)
 
@@ -214,7 +215,7 @@ def _with_joining(state: ClusterState, membership: Membership, record: Membershi
         return name not in membership.learners, not _is_ready_to_join(state, name)
 
     remaining = len(record.voters) - (1 if record.removing is not None else 0)
-    missing = max(state.spec.replicas + _surge(state, record) - remaining, 0)
+    missing = max(wanted_members(state) + _surge(state, record) - remaining, 0)
     viable = [name for name in record.joining if not _should_give_up(state, membership, record, name)]
     wanted = sorted(viable, key=by_progress)[:missing]
     kept = tuple(name for name in record.joining if name in wanted)
@@ -227,7 +228,7 @@ def _with_joining(state: ClusterState, membership: Membership, record: Membershi
 
 def _surge(state: ClusterState, record: MembershipRecord) -> int:
     leaving = record.removing
-    if leaving is not None and leaving.cause is not RemovalCause.SCALE_DOWN:
+    if record.is_guest or (leaving is not None and leaving.cause is not RemovalCause.SCALE_DOWN):
         return 0
     remaining = (name for name in record.voters if leaving is None or name != leaving.member)
     return 1 if any(replacement_reason(state, name) for name in remaining) else 0
@@ -245,6 +246,8 @@ def _should_give_up(state: ClusterState, membership: Membership, record: Members
         return True
     if joining in membership.learners and hold(state, Operation.CHANGE_MEMBERS):  # it may have copied a damaged leader
         return True
+    if record.is_guest and joining in sorted(membership.learners)[1:]:  # beside another one, none is promoted
+        return True
     if problem is None:
         return False
     needed = record.removing is not None and record.removing.cause is not RemovalCause.SCALE_DOWN
@@ -259,15 +262,6 @@ def _is_lost(state: ClusterState, member: str) -> bool:
 def _is_ready_to_join(state: ClusterState, joining: str) -> bool:
     pod = state.observed.pods.get(joining)
     return pod is not None and pod.start_check_running
-
-
-def _has_started(state: ClusterState, joining: str) -> bool:
-    """Return whether the joining member's etcd has run, so that etcd has listed it before.
-
-    Pods are read before the member list. So if it runs and isn't listed, someone has removed it.
-    """
-    pod = state.observed.pods.get(joining)
-    return bootstrap_disabled(state, joining) or (pod is not None and pod.etcd_has_run)
 
 
 def _difference(before: MembershipRecord, after: MembershipRecord) -> str:

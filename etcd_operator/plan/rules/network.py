@@ -40,7 +40,9 @@ def with_policies(state: ClusterState, plan: Plan) -> Plan:
 def _steps(state: ClusterState, found: Mapping[str, Policy]) -> Iterator[Step]:
     settings, why = state.spec.network_policy, "applying spec.networkPolicy"
     namespace, streams = state.observed.operator_namespace, state.observed.stream is not None
-    wanted = {} if settings is None else network_policies(state.identity, settings, namespace, streams=streams)
+    adopt = state.spec.bootstrap.adopt
+    old = adopt.peers if adopt is not None and state.observed.cluster.has_source else ()
+    wanted = {} if settings is None else network_policies(state.identity, settings, namespace, streams=streams, old=old)
     for name, body in wanted.items():
         if name not in found:
             yield Create(Kind.POLICY, name, body, why)

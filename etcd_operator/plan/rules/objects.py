@@ -9,6 +9,7 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.adoption import may_admit_clients
 from etcd_operator.plan.facts.bootstrap import bootstrap_disabled, may_bootstrap
 from etcd_operator.plan.facts.corruption import is_suspect
 from etcd_operator.plan.facts.joining import promotable
@@ -279,6 +280,7 @@ def _may_serve(state: ClusterState, member: str) -> bool:
         and not is_next(state, member)
         and not is_suspect(state, member)
         and _is_serving_voter(state, member)
+        and may_admit_clients(state)
         and not keeps_clients_out(state.observed)
         and bootstrap_disabled(state, member)
         and not _is_unmarked(state, member)

@@ -194,7 +194,15 @@ def _wrong(state: ClusterState, member: str, pod: Pod) -> str | None:
         or _claim_going_away(state, pod)
         or _needs_image_pull(state, pod)
         or _peers_unreachable(state, pod)
+        or _has_revived_tokens(state, pod)
     )
+
+
+def _has_revived_tokens(state: ClusterState, pod: Pod) -> str | None:
+    """Return why a learner of an adoption restarts: it keeps the simple tokens of replayed logins only in memory."""
+    replayed = None if state.record.adoption is None else state.record.adoption.replayed
+    is_due = replayed is not None and replayed.pod_uid == pod.meta.uid and pod.member in state.record.joining
+    return f"{pod.member} restarts to forget the tokens of past logins" if is_due else None
 
 
 def _may_restart_all(state: ClusterState) -> bool:
@@ -249,10 +257,10 @@ def _peers_unreachable(state: ClusterState, pod: Pod) -> str | None:
         membership is None
         or not pod.start_check_running
         or not pod.start_check_peers
-        or len(membership.in_quorum) < quorum(membership.size)
+        or membership.healthy < quorum(membership.size)
     ):
         return None
-    urls = {url for name in membership.in_quorum for url in membership.voters[name].peer_urls}
+    urls = {*membership.healthy_urls()}
     return f"{pod.member} only knows unhealthy members" if urls.isdisjoint(pod.start_check_peers) else None
 
 
@@ -271,7 +279,7 @@ def _start(state: ClusterState, member: str) -> FirstStart | Restart | None:
         return None if record.bootstrapped else FirstStart(InitialClusterState.EXISTING, peers=record.voters)
     if membership is None or not may_bootstrap(state, member):
         return _restart(state, member)
-    urls = tuple(url for name in sorted(membership.in_quorum - {member}) for url in membership.voters[name].peer_urls)
+    urls = membership.healthy_urls(without=member)
     if not urls:
         return None
     pull = member not in record.joining or not has_image(state, member)

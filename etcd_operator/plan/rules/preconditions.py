@@ -62,9 +62,13 @@ def _earlier_volumes(state: ClusterState) -> Blocker | None:
 def _record_lost(state: ClusterState) -> Blocker | None:
     """Return what proves that the record was lost; None if nothing does."""
     remains = _remains(state)
-    if not (state.record.voters or state.record.pending_cleanup) and remains:
+    if not (state.record.voters or state.record.pending_cleanup or state.record.is_guest) and remains:
         message = f"status.membership is gone, but {remains} of this cluster exists. {_recover(state)}"
         return Blocker("initialize the cluster", BlockReason.STATUS_LOST, message)
+    cluster = state.observed.cluster
+    if cluster.spec.bootstrap.adopt is not None and state.record.bootstrapped and not cluster.reported.has_tls:
+        message = f"status.tls is gone, so it is unknown how far the adoption has come. {_recover(state)}"
+        return Blocker("continue the adoption", BlockReason.STATUS_LOST, message)
     proof = _bootstrapped_once(state)
     if proof and not state.record.accepts_clients:
         message = f"status.clusterID is gone, but {proof} shows that the cluster has bootstrapped. {_recover(state)}"

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
 from etcd_operator.etcd.quorum import may_remove_dead, may_remove_healthy, may_stop, needed_to_add, quorum
+from etcd_operator.plan.facts.adoption import is_cancelled, is_parked, may_add, may_withdraw
 from etcd_operator.plan.facts.bootstrap import initial_cluster_value
 from etcd_operator.plan.facts.joining import finds_no_place, is_ready_to_join, promotable
 from etcd_operator.plan.facts.loss import loss
@@ -47,14 +48,14 @@ REQUEUE_NODE_OUTAGE = 5.0
 def reconfigure(state: ClusterState) -> Plan | None:
     """Return the next change of etcd's members, or what it waits for; None if the members are as specified."""
     membership = state.membership
-    if membership is None or membership.unmanaged:
+    if membership is None or (membership.unmanaged and not is_cancelled(state)):
         return None
     record = state.record
-    if membership.learners:
+    if membership.learners and not is_parked(state, membership):
         return _learner(state, membership)
     if record.removing is not None and record.removing.member in membership.voters:
         return _removal(state, membership, record.removing)
-    addition = _addition(state, membership) if record.joining else None
+    addition = _addition(state, membership) if record.joining and may_add(state, membership) else None
     if addition is not None and addition.steps:
         return addition
     return _leadership_transfer(state, membership) or addition or _await_node(state)
@@ -88,12 +89,12 @@ def _removal(state: ClusterState, membership: Membership, leaving: Removal) -> P
     if leaving.cause is not RemovalCause.SCALE_DOWN:
         return _replacement(state, membership, leaving)
     name = leaving.member
+    if is_cancelled(state) and not may_withdraw(membership):
+        return None
     removal = Remove(name, membership.voters[name].id, f"removing {name}: {leaving.message}")
     if name in membership.in_quorum:
         return _graceful_removal(state, membership, removal)
-    return (
-        act(state, Action.SCALE_DOWN, removal) if may_remove_dead(membership.size, len(membership.in_quorum)) else None
-    )
+    return act(state, Action.SCALE_DOWN, removal) if may_remove_dead(membership.size, membership.healthy) else None
 
 
 def _graceful_removal(state: ClusterState, membership: Membership, removal: Remove) -> Plan | None:
@@ -107,7 +108,7 @@ def _graceful_removal(state: ClusterState, membership: Membership, removal: Remo
         if target is None:
             return wait(state, Action.SCALE_DOWN, f"{name} is the leader, and no other voter can take over", soon=True)
         return act(state, Action.SCALE_DOWN, transfer_leadership(membership, target, f"{name} is being removed"))
-    pod, remaining = state.observed.pods.get(name), len(membership.remaining | {name})
+    pod, remaining = state.observed.pods.get(name), membership.lasting(name)
     if pod is not None and pod.meta.deleting:
         return wait_for_stop(state, Action.SCALE_DOWN, name, f"waiting for {name} to stop")
     if not may_remove_healthy(membership.size, remaining):
@@ -132,14 +133,14 @@ def _changes_again(state: ClusterState) -> bool:
 def _replacement(state: ClusterState, membership: Membership, leaving: Removal) -> Plan | None:
     """Remove an unhealthy member when its replacement is ready, or earlier if the replacement needs its place."""
     name, record = leaving.member, state.record
-    if name in membership.in_quorum or not may_remove_dead(membership.size, len(membership.in_quorum)):
+    if name in membership.in_quorum or not may_remove_dead(membership.size, membership.healthy):
         return None
     removal = Remove(
         name,
         membership.voters[name].id,
-        f"removing {name}: {leaving.message}; {len(membership.in_quorum)} of {membership.size} voters healthy",
+        f"removing {name}: {leaving.message}; {membership.healthy} of {membership.size} voters healthy",
     )
-    if not record.joining or any(is_ready_to_join(state, joining) for joining in record.joining):
+    if not record.joining or membership.learners or any(is_ready_to_join(state, joining) for joining in record.joining):
         return act(state, Action.REPLACE_MEMBER, removal)
     waiting = ", ".join(record.joining)
     if leaving.cause is RemovalCause.DATA_LOST and all(finds_no_place(state, joining) for joining in record.joining):
@@ -155,9 +156,12 @@ def _replacement(state: ClusterState, membership: Membership, leaving: Removal) 
 
 def _addition(state: ClusterState, membership: Membership) -> Plan | None:
     ready = [name for name in state.record.joining if is_ready_to_join(state, name)]
-    if not ready:
-        return wait(state, Action.ADD_MEMBER, f"waiting for {', '.join(state.record.joining)} to be ready")
-    if len(membership.remaining) < needed_to_add(membership.size):
+    # Beside old members, a single voter of ours lowers the failure tolerance. So none joins before all can.
+    is_first_guest = state.record.adoption is not None and state.record.adoption.is_undecided and not membership.voters
+    if not ready or (is_first_guest and len(ready) < len(state.record.joining)):
+        awaited = (name for name in state.record.joining if name not in ready)
+        return wait(state, Action.ADD_MEMBER, f"waiting for {', '.join(awaited)} to be ready")
+    if membership.lasting() < needed_to_add(membership.size):
         return None
     name = ready[0]
     secret = state.observed.secrets.get(name)

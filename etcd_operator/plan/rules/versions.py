@@ -43,8 +43,8 @@ _DOWN = Action.PREPARE_DOWNGRADE
 def set_version(state: ClusterState) -> Plan | None:
     """Record the requested version: before bootstrap any, afterwards one to which there is a safe way."""
     record, asked, membership = state.record, state.observed.cluster.spec.version, state.membership
-    corrected = _corrected(state, membership)
-    if corrected is not None or not record.voters or record.target_version == asked:
+    corrected = None if record.is_guest and record.target_version else _corrected(state, membership)
+    if corrected is not None or not record.voters or record.is_guest or record.target_version == asked:
         return corrected
     if record.bootstrapped and (version_blocker(state, membership) is not None or needs_backup(state)):
         return None

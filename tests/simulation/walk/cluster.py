@@ -17,13 +17,23 @@ from datetime import timedelta
 from functools import cache
 
 from etcd_operator.resources.kinds import Kind
-from tests.simulation import invariants, lockouts, own_certificates, restore_requests, restores, streams, volume_changes
+from tests.simulation import (
+    adoptions,
+    invariants,
+    lockouts,
+    own_certificates,
+    restore_requests,
+    restores,
+    streams,
+    volume_changes,
+)
 from tests.simulation.invariants import is_ready, require
+from tests.simulation.kubernetes import merged
 from tests.simulation.prepare import prepare_process
 from tests.simulation.restore_pods import restores as is_of_restore
 from tests.simulation.reverts import Reverts
 from tests.simulation.scenario import Scenario, nothing, spec
-from tests.simulation.walk import reasons, requests, truthful, user
+from tests.simulation.walk import adopting, reasons, requests, truthful, user
 from tests.simulation.walk.actions import ACTIONS
 from tests.simulation.walk.witness import Witness
 from tests.simulation.world import World
@@ -43,7 +53,7 @@ class Setup:
     """How a history starts: with a cluster that is `ready`, or has just been created, empty or `from_backup`.
 
     While Pods start or stop, the operator reconciles every `pace` seconds. After a rollback, the user `accepts_loss` or
-    restores. `maintenance` is a key of `requests.MAINTENANCE`.
+    restores. `maintenance` is a key of `requests.MAINTENANCE`. With a key of `adopting.SOURCES`, it `adopts` that etcd.
     """
 
     replicas: int = 3
@@ -54,6 +64,7 @@ class Setup:
     from_backup: bool = False
     pace: int = 1
     accepts_loss: bool = False
+    adopts: str = ""
 
 
 @dataclass(slots=True)
@@ -150,6 +161,8 @@ class Cluster:
         """End all faults, and let a user follow the status. The cluster must become healthy, or say why it can't."""
         for step in (("heal",), ("create cluster",), ("pause", False), ("resume",)):
             self.do(*step)
+        if self.setup.adopts:
+            self.do("old members start")
         self.settle()
         if not self.world.replicas:
             self.do("replicas", 3)
@@ -165,7 +178,9 @@ class Cluster:
             self.settle()
         else:
             require(self.world, False, f"L3: following the status leads nowhere: {sorted(self.reasons)}")
-        if not self.blockers:
+        if adoptions.phase(self.world) == "Cancelled":
+            adoptions.cancelled(self.world)
+        elif not self.blockers:
             truthful.is_as_specified(self.world)
             self.reverts.check_end(self.world, self.tick)
 
@@ -208,6 +223,7 @@ class Cluster:
             status.get("plan", {}).get("action"),
             status.get("membership"),
             status.get("tls"),
+            status.get("adoption"),
             status.get("certificates", {}).get("rotation", {}).get("stage"),
             self.reasons,
         )
@@ -251,7 +267,12 @@ def _started(setup):
         "etcd": {"quota": "1Gi"},
     }
 
+    old = adopting.SOURCES.get(setup.adopts)
+    wanted = merged(old.spec(), {key: change[key] for key in ("replicas", "maintenance")}) if old else spec(change)
+
     def before(world):
+        if old is not None:
+            old.start(world)
         restore_requests.create_store(world)
         volume_changes.classes(world)
         own_certificates._write(own_certificates.TEAM)(world)  # noqa: SLF001
@@ -259,7 +280,7 @@ def _started(setup):
         if setup.from_backup:
             world.nodes.store = restores.BACKUP
 
-    cluster = Cluster(setup, World.of(Scenario("walk", nothing, spec(change), before=before), _loop()))
+    cluster = Cluster(setup, World.of(Scenario("walk", nothing, wanted, before=before), _loop()))
     if setup.ready:
         cluster.settle()
         cluster.world.log_lines = ()

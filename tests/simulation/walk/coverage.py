@@ -12,7 +12,7 @@ from etcd_operator.plan import disruptions, planner
 from etcd_operator.plan.model import Step
 from tests.simulation.walk.actions import ACTIONS
 
-_RULES = ((planner, "ALONE"), (planner, "TOGETHER"), (disruptions, "DISRUPTIONS"))
+_RULES = ((planner, "ALONE"), (planner, "TOGETHER"), (disruptions, "DISRUPTIONS"), (disruptions, "AS_GUEST"))
 
 
 def expected():

@@ -3,6 +3,7 @@
 import random
 from dataclasses import asdict, dataclass
 
+from tests.simulation.walk import adopting
 from tests.simulation.walk.actions import ACTIONS
 from tests.simulation.walk.cluster import Setup, new_cluster
 
@@ -95,6 +96,15 @@ PROCESSES = (
 )
 """What two of three histories begin with: settings, actions, and the ticks within which something else interrupts."""
 
+_ADOPTIONS = (
+    ({"ready": False}, [], 40),
+    ({}, [("stage", "Finish")], 30),
+    ({}, [], 1),
+    ({}, [("stage", "Cancel")], 12),
+    ({}, [("stage", "Finish"), ("wait", 25)], 30),
+)
+"""The same for a cluster with a source. If it is ready, the adoption holds."""
+
 _WAITS = (0, 0, 1, 1, 2, 3, 5, 8)
 
 
@@ -127,8 +137,11 @@ def draw(seed):
 
     Of three seeds, one has only random actions, one a process and random actions, and one a process that another one
     interrupts. Consecutive seeds take turns with the first process and with one action, so that a few hundred have all.
+    The last 16 of each 256 seeds adopt a running etcd.
     """
     chance = random.Random(seed)  # noqa: S311
+    if seed % 256 >= 240:
+        return _adoption(seed, chance)
     settings = {
         "replicas": chance.choice((1, 3, 3, 3, 3, 3, 3, 5)),
         "version": chance.choice(("3.5", "3.6", "3.6", "3.7")),
@@ -137,7 +150,7 @@ def draw(seed):
         "pace": chance.choice((1, 3, 3, 4, 6)),
         "accepts_loss": chance.random() < 0.5,
     }
-    steps, names = [("backup",), ("copy",), ("wait", 1)], sorted(ACTIONS)
+    steps, names = [("backup",), ("copy",), ("wait", 1)], sorted(ACTIONS.keys() - {*adopting.OWN_ACTIONS})
     count = chance.randint(3, 7)
     if seed % 3:
         first, process, ticks = PROCESSES[(seed - seed // 3) % len(PROCESSES)]
@@ -147,10 +160,23 @@ def draw(seed):
         needs, process, ticks = chance.choice([each for each in PROCESSES if each[1]])
         settings, count = settings | needs | first, 1
         steps += [*process, ("wait", chance.randint(0, min(ticks, 8)))]
-    chosen = [
-        names[seed % len(names)],
-        *chance.choices(names, [ACTIONS[name].weight ** 2 for name in names], k=count - 1),
-    ]
+    return _with_actions(chance, settings, steps, names[seed % len(names)], names, count)
+
+
+def _adoption(seed, chance):
+    settings, process, ticks = _ADOPTIONS[seed % len(_ADOPTIONS)]
+    settings = settings | {
+        "adopts": [*adopting.SOURCES][seed % len(adopting.SOURCES)],
+        "replicas": chance.choice((3, 3, 3, 3, 5)),
+        "pace": chance.choice((1, 3, 3, 4, 6)),
+    }
+    steps, first = [*process, ("wait", chance.randint(0, ticks))], chance.choice(adopting.OWN_ACTIONS)
+    names = [*adopting.OWN_ACTIONS, *adopting.OTHER_ACTIONS]
+    return _with_actions(chance, settings, steps, first, names, chance.randint(2, 5))
+
+
+def _with_actions(chance, settings, steps, first, names, count):
+    chosen = [first, *chance.choices(names, [ACTIONS[name].weight ** 2 for name in names], k=count - 1)]
     chance.shuffle(chosen)
     for name in chosen:
         arguments = ACTIONS[name].arguments

@@ -98,8 +98,8 @@ def _has_its_emergency(cluster, blocker):
         case Emergency.TLS_CHANGE:
             stage = world.status["tls"]
             return stage["peer"] == "Prepared" or stage["client"] != stage["announced"]
-        case Emergency.FIRST_RESTORE:
-            return not world.history.served
+        case Emergency.FIRST_RESTORE | Emergency.ADOPTION as emergency:
+            return world.record.is_guest if emergency is Emergency.ADOPTION else not world.history.served
         case _:
             return bool(truth.open_restores(world))
 
@@ -174,6 +174,7 @@ CHECKS = {
         b"-----END" not in secret_data(cluster.world.server, NAMESPACE, "own")["tls.key"]
     ),
     BlockReason.TLS_CHANGE_REJECTED: lambda cluster, _: cluster.world.cluster["spec"]["tls"]["client"] != "Mutual",
+    BlockReason.SOURCE_CHANGED: lambda cluster, _: bool(cluster.world.history.removed_by_user),
     BlockReason.STALLED: lambda cluster, _: len(cluster.blockers) > 1,
 }
 """The reasons that can outlast the faults of the walk. Each check gets the cluster and the blocker."""

@@ -64,11 +64,15 @@ def says_what_waits(world):
     reasons = {blocker["reason"] for blocker in status["plan"]["blocked"]}
     if reasons & _STOP_EVERYTHING or world.record.is_fenced or not world.replicas or not world.bootstrapped:
         return
+    if world.record.is_guest:
+        require(world, bool(reasons or status["adoption"].get("next")), f"S2: the adoption waits: {status['plan']}")
+        return
     text = json.dumps([status["plan"], status.get("warnings"), status["conditions"]]).lower()
     annotations = world.cluster["metadata"].get("annotations", {})
-    has_peer_ca = spec["tls"]["peer"] == "Mutual" == status["tls"]["peer"]
+    peer = spec["tls"]["peer"].replace("Adopted", "Mutual")
+    has_peer_ca = peer == "Mutual" == status["tls"]["peer"]
     rotated = read_ca(secret_data(world.server, NAMESPACE, rotations.PEER_CA)).request if has_peer_ca else None
-    asked = spec["tls"]["peer"], spec["tls"]["client"], spec["tls"]["client"]
+    asked = peer, spec["tls"]["client"], spec["tls"]["client"]
     waiting = {
         "tls": tuple(status["tls"][key] for key in ("peer", "client", "announced")) != asked and not reasons,
         "rotat": has_peer_ca and annotations.get(ROTATE_CA, rotated) != rotated and not rotations.rotation(world),

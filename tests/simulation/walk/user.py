@@ -11,7 +11,7 @@ from tests.simulation.changes import Remove
 from tests.simulation.kubernetes import merged
 from tests.simulation.scenario import NAME
 from tests.simulation.triggers import at_once
-from tests.simulation.walk import requests, truth
+from tests.simulation.walk import adopting, requests, truth
 
 _ANNOTATE = re.compile(r"kubectl -n \S+ annotate (?:--overwrite )?etcd \S+ (?:--overwrite )?([\w./-]+)=([\w:.+-]*\w)")
 
@@ -25,6 +25,7 @@ def follow_status(cluster, tried):
         return cluster.do("confirm")
     return (
         (tls_modes.needs_confirmation(cluster.world) and cluster.do("require certificates"))
+        or adopting.decide(cluster)
         or _access(cluster)
         or _settings(cluster)
         or _open_restore(cluster)

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 DEFINITION = yaml.safe_load((ROOT / "crds" / "etcdcluster.yaml").read_text())
 SCHEMA = DEFINITION["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]
 REFERENCE = (ROOT / "docs" / "reference" / "etcdcluster.md").read_text()
+STATUS_TABLE = REFERENCE.partition("## status")[2].partition("\n### ")[0]
 DESCRIBED_BY_KUBERNETES = {"pod.affinity", "pod.securityContext"}
 """Objects whose fields the reference doesn't repeat."""
 
@@ -45,8 +46,7 @@ def test_every_field_of_the_spec_is_described_with_its_default() -> None:
 
 
 def test_every_field_of_the_status_is_described() -> None:
-    table = REFERENCE.partition("## status")[2].partition("\n### ")[0]
-    rows = re.findall(r"^\| (`[^|]+`) \|", table, re.MULTILINE)
+    rows = re.findall(r"^\| (`[^|]+`) \|", STATUS_TABLE, re.MULTILINE)
     described = [name for row in rows for name in re.findall(r"`(\w+)`", row)]
     assert sorted(described) == sorted(SCHEMA["status"]["properties"])
 
@@ -56,10 +56,10 @@ def test_every_condition_is_listed() -> None:
     assert re.findall(r"`(\w+)`", row) == list(ConditionType)
 
 
-@pytest.mark.parametrize("field", ["membership", "lastKnownRevision", "members", "plan"])
+@pytest.mark.parametrize("field", ["adoption", "membership", "lastKnownRevision", "members", "plan"])
 def test_every_field_of_a_status_object_is_described(field: str) -> None:
     """They are described in the row of the object, or in a section of their own."""
-    (row,) = re.findall(rf"^\| `{field}` \| (.+) \|$", REFERENCE, re.MULTILINE)
+    (row,) = re.findall(rf"^\| `{field}` \| (.+) \|$", STATUS_TABLE, re.MULTILINE)
     described = row + REFERENCE.partition(f"### status.{field}\n")[2].partition("\n### ")[0]
     assert [name for name in _field_names(SCHEMA["status"]["properties"][field]) if f"`{name}`" not in described] == []
 

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from etcd_operator.api.adoption import AdoptionPhase
 from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.observation import Cause, Problem
@@ -24,6 +25,7 @@ from etcd_operator.plan.model import (
 )
 from etcd_operator.plan.operations import operations
 from etcd_operator.record import Removal, RemovalCause, Rollback
+from etcd_operator.record.adoption import Adoption
 from etcd_operator.resources.ca_change import Start
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import DEFRAGMENT, serving_label, traffic_stop
@@ -44,6 +46,7 @@ DURING = {
     Emergency.RESTORE_STOPPED: in_phase(CALM, "Stopping"),
     Emergency.RESTORE_STARTING: starting(),
     Emergency.FIRST_RESTORE: with_record(CALM, restore=CHOSEN),
+    Emergency.ADOPTION: with_record(CALM, adoption=Adoption(AdoptionPhase.JOINING, ())),
     Emergency.TLS_CHANGE: in_stage(prepared()),
 }
 ROTATE = ChangeCA(a_meta(IDENTITY.client_ca_secret), Start(None, None, "again"), "rotate")
@@ -71,6 +74,7 @@ HELD = {
     Emergency.RESTORE_STOPPED: ALL - {"restart"},
     Emergency.RESTORE_STARTING: {"delete claim", "back up", "prune", "admit", "rotate"},
     Emergency.FIRST_RESTORE: {"back up", "prune", "admit", "rotate"},
+    Emergency.ADOPTION: {"restart", "stop traffic", "compact", "delete claim", "back up", "prune", "rotate"},
     Emergency.TLS_CHANGE: {"rotate"},
     Emergency.ROTATION: {"rotate"},
 }

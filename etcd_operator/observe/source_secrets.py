@@ -1,0 +1,113 @@
+"""Reads the user's Secrets for an adoption. The API server selects them by their label, so no other one is received."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from cryptography.hazmat.primitives.serialization import Encoding
+
+from etcd_operator.api.adoption import ADOPT_FOR
+from etcd_operator.etcd.auth import ROOT
+from etcd_operator.etcd.client import Login, Tls
+from etcd_operator.observation.source import PEER_FILES, TOKEN_KEY, SourceSecrets
+from etcd_operator.observe import parse
+from etcd_operator.pki.reading import read_certificates, read_key
+from etcd_operator.pki.tokens import key_digest
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from etcd_operator.kube.port import Kube
+    from etcd_operator.observation import Cluster
+
+
+@dataclass(frozen=True, slots=True)
+class Credentials:
+    """How the operator identifies itself to the old members."""
+
+    tls: Tls | None = None
+    login: Login | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Offered:
+    """The Secrets that are labelled for one cluster, by name. Methods raise ValueError with a sentence for users."""
+
+    cluster: Cluster
+    secrets: Mapping[str, Mapping[str, bytes]] = field(repr=False)
+
+    def credentials(self) -> Credentials:
+        """Return the content of `adopt.credentialsSecretName`."""
+        adopt = self.cluster.spec.bootstrap.adopt
+        if adopt is None or (name := adopt.credentials_secret_name) is None:
+            return Credentials()
+        data, tls, login = self._data(name), None, None
+        if CERTIFICATE in data or KEY in data:
+            tls = Tls(self._file(name, CA_BUNDLE), self._file(name, CERTIFICATE), self._file(name, KEY))
+        elif CA_BUNDLE in data:
+            tls = Tls(self._file(name, CA_BUNDLE), None, None)
+        if "password" in data:
+            try:
+                login = Login(data.get("username", ROOT.encode()).decode(), data["password"].decode())
+            except UnicodeDecodeError:
+                raise ValueError(f"the username or the password in Secret {name} is not UTF-8") from None
+        return Credentials(tls, login)
+
+    def for_members(self) -> SourceSecrets:
+        """Return what is usable of the token key and the peer certificates. Never raises."""
+        problems: list[str] = []
+
+        def usable(read: Callable[[], dict[str, bytes]]) -> dict[str, bytes]:
+            try:
+                return read()
+            except ValueError as error:
+                problems.append(str(error))
+                return {}
+
+        return SourceSecrets(usable(self._token_key).get(TOKEN_KEY), usable(self._peer_files), tuple(problems))
+
+    def _token_key(self) -> dict[str, bytes]:
+        auth, adoption = self.cluster.spec.auth, self.cluster.record.adoption
+        if auth is None or (name := auth.token_key_secret_name) is None:
+            return {}
+        key = self._file(name, TOKEN_KEY)
+        if adoption is not None and adoption.key_digest not in {"", key_digest(key)}:
+            raise ValueError(f"{TOKEN_KEY} in Secret {name} is not the key that the source uses. Restore that key")
+        return {TOKEN_KEY: key}
+
+    def _peer_files(self) -> dict[str, bytes]:
+        adopt = self.cluster.spec.bootstrap.adopt
+        name = None if adopt is None else adopt.peer_secret_name
+        return {} if name is None else {key: self._file(name, key) for key in PEER_FILES}
+
+    def _data(self, name: str) -> Mapping[str, bytes]:
+        if name not in self.secrets:
+            label = f"{ADOPT_FOR}={self.cluster.meta.name}"
+            raise ValueError(
+                f"there is no Secret {name} with the label {label}. Create it, and run "
+                f"kubectl -n {self.cluster.namespace} label secret {name} {label}"
+            )
+        return self.secrets[name]
+
+    def _file(self, name: str, key: str) -> bytes:
+        """Return a private key or certificates as PEM."""
+        content = self._data(name).get(key)
+        if content is None:
+            raise ValueError(f"Secret {name} has no key {key}. Add it")
+        try:
+            return read_key(content) if key.endswith(".key") else _as_pem(content)
+        except ValueError as error:
+            raise ValueError(f"{key} in Secret {name} is unusable: {error}") from None
+
+
+def _as_pem(content: bytes) -> bytes:
+    return b"".join(each.public_bytes(Encoding.PEM) for each in read_certificates(content))
+
+
+async def read_offered(kube: Kube, cluster: Cluster) -> Offered:
+    """Return the Secrets with the label of the cluster. Raises KubeError if they can't be read."""
+    bodies = await kube.list(Kind.SECRET, cluster.namespace, labels=f"{ADOPT_FOR}={cluster.meta.name}")
+    return Offered(cluster, {each.meta.name: each.data for each in map(parse.secret, bodies)})
