@@ -78,6 +78,10 @@ def tls_mounts(spec: ClusterSpec) -> tuple[Json, ...]:
 
 
 def tls_volumes(identity: Identity, spec: ClusterSpec) -> tuple[Json, ...]:
-    """Return the volume for `tls_mounts`."""
-    secret = {"secretName": identity.operator_secret, "defaultMode": 0o440}
-    return () if spec.announced_tls.client is ClientTLS.OFF else ({"name": "tls", "secret": secret},)
+    """Return the volume for `tls_mounts`. It leaves out the token key and the keys of an adoption's source."""
+    tls = spec.announced_tls.client
+    secret: Json = {"secretName": identity.operator_secret, "defaultMode": 0o440}
+    if spec.tls.jwt is not None or spec.bootstrap.adopt is not None:
+        files = (CA_BUNDLE, CERTIFICATE, KEY) if tls is ClientTLS.MUTUAL else (CA_BUNDLE,)
+        secret["items"] = [{"key": each, "path": each} for each in files]
+    return () if tls is ClientTLS.OFF else ({"name": "tls", "secret": secret},)
