@@ -1727,7 +1727,8 @@ spec:
                         credentialsSecretName:
                           description: |-
                             The name of a Secret with what the operator needs to connect as root: username and password,
-                            ca.crt, tls.crt and tls.key. It must have the label etcd-operator.dev/adopt-for with this
+                            ca.crt, tls.crt and tls.key. A password is sent only to the URLs in its key endpoints, which
+                            are separated by commas. It must have the label etcd-operator.dev/adopt-for with this
                             cluster's name.
                           type: string
                           maxLength: 253

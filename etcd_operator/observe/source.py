@@ -17,7 +17,6 @@ from etcd_operator.api import GROUP
 from etcd_operator.api.adoption import CONSENT_KEY, AdoptionPhase, AdoptionStage
 from etcd_operator.etcd.client import Endpoint
 from etcd_operator.etcd.errors import EtcdError, Refusal, RefusedError, UnreachableError, WrongClusterError, hex_id
-from etcd_operator.kube.errors import NotFound
 from etcd_operator.observation import MemberView, Unknown
 from etcd_operator.observation.source import Inspection, Source
 from etcd_operator.observe.etcd import DEADLINE, SHORT_DEADLINE, ask, best_list
@@ -50,6 +49,10 @@ FAILED_PROBES = 4
 _KUBERNETES_PREFIXES = ("/registry", "/kubernetes.io")
 _DENIED = frozenset({Refusal.NOT_AUTHENTICATED, Refusal.PERMISSION_DENIED})
 _REJECTED = "it rejects the operator. Put the password or the certificate of root into adopt.credentialsSecretName"
+_UNLISTED = (
+    "the password is sent only to the URLs in the key endpoints of the Secret in adopt.credentialsSecretName. Add "
+    "this one there, separated by a comma"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,11 +78,11 @@ class SourceReader:
         if not cluster.has_source and not _needs_files(observed) and (auth is None or auth.jwt is None):
             return observed
         offered = await read_offered(kube, cluster)
-        observed = replace(observed, source_secrets=offered.for_members())
+        observed = replace(observed, source_secrets=offered.for_members(observed.at))
         if not cluster.has_source:
             return observed
         try:
-            endpoints, unusable = _endpoints(cluster, offered.credentials()), {}
+            endpoints, unusable = _endpoints(cluster, offered.credentials())
         except ValueError as error:
             endpoints, unusable = {}, dict.fromkeys(cluster.source_urls, str(error))
         source = await self._answers(etcd, observed, endpoints)
@@ -153,10 +156,13 @@ def _is_fresh(since: datetime, observed: Observation) -> bool:
     return timedelta(0) <= observed.at - since < FRESH
 
 
-def _endpoints(cluster: Cluster, credentials: Credentials) -> dict[str, Endpoint]:
-    """Return the endpoints by URL. Raises ValueError if one needs a CA and there is none."""
+def _endpoints(cluster: Cluster, credentials: Credentials) -> tuple[dict[str, Endpoint], dict[str, str]]:
+    """Return the endpoints by URL, and why others aren't contacted. Raises ValueError if a needed CA is missing."""
     adopt, found = cluster.spec.bootstrap.adopt, dict[str, Endpoint]()
+    unlisted = [url for url in cluster.source_urls if credentials.login and url not in credentials.endpoints]
     for url, channel in cluster.source_urls.items():
+        if url in unlisted:
+            continue
         parts = urlsplit(url)
         if parts.scheme == "https" and credentials.tls is None:
             raise ValueError("its CA is unknown. Put ca.crt into the Secret in adopt.credentialsSecretName")
@@ -164,7 +170,7 @@ def _endpoints(cluster: Cluster, credentials: Credentials) -> dict[str, Endpoint
         tls = credentials.tls if parts.scheme == "https" else None
         cluster_id = cluster.record.cluster_id or (adopt.cluster_id if adopt else 0)
         found[url] = Endpoint(channel, address, tls, cluster_id, login=credentials.login)
-    return found
+    return found, dict.fromkeys(unlisted, _UNLISTED)
 
 
 async def _answer(etcd: EtcdClient, observed: Observation, at: Endpoint, within: float) -> _Answer:
@@ -229,10 +235,9 @@ async def _taken(kube: Kube, cluster: Cluster) -> tuple[str, ...]:
     """Return objects of others, usually of the source, that have the cluster's name."""
     taken: list[str] = []
     for kind in (Kind.SERVICE, Kind.BUDGET):
-        with suppress(NotFound):
-            found = await kube.get(kind, cluster.namespace, cluster.meta.name)
-            if CLUSTER not in found["metadata"].get("labels", {}):
-                taken.append(f"{kind.value.kind} {cluster.meta.name}")
+        found = await kube.list(kind, cluster.namespace, fields=f"metadata.name={cluster.meta.name}")
+        if any(CLUSTER not in each["metadata"].get("labels", {}) for each in found):
+            taken.append(f"{kind.value.kind} {cluster.meta.name}")
     return tuple(taken)
 
 

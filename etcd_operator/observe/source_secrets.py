@@ -12,13 +12,16 @@ from etcd_operator.etcd.auth import ROOT
 from etcd_operator.etcd.client import Login, Tls
 from etcd_operator.observation.source import PEER_FILES, TOKEN_KEY, SourceSecrets
 from etcd_operator.observe import parse
+from etcd_operator.pki.chains import peer_problem
+from etcd_operator.pki.issue import KeyPair
 from etcd_operator.pki.reading import read_certificates, read_key
 from etcd_operator.pki.tokens import key_digest
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, KEY
+from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, ENDPOINTS, KEY
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
+    from datetime import datetime
 
     from etcd_operator.kube.port import Kube
     from etcd_operator.observation import Cluster
@@ -26,10 +29,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Credentials:
-    """How the operator identifies itself to the old members."""
+    """How the operator identifies itself to the old members. The `login` is only for these `endpoints`.
+
+    They come from the Secret, because the spec may be edited by someone who may not read the password.
+    """
 
     tls: Tls | None = None
     login: Login | None = None
+    endpoints: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,9 +61,10 @@ class Offered:
                 login = Login(data.get("username", ROOT.encode()).decode(), data["password"].decode())
             except UnicodeDecodeError:
                 raise ValueError(f"the username or the password in Secret {name} is not UTF-8") from None
-        return Credentials(tls, login)
+        listed = data.get(ENDPOINTS, b"").decode(errors="replace")
+        return Credentials(tls, login, frozenset(each.strip() for each in listed.split(",")))
 
-    def for_members(self) -> SourceSecrets:
+    def for_members(self, now: datetime) -> SourceSecrets:
         """Return what is usable of the token key and the peer certificates. Never raises."""
         problems: list[str] = []
 
@@ -67,7 +75,8 @@ class Offered:
                 problems.append(str(error))
                 return {}
 
-        return SourceSecrets(usable(self._token_key).get(TOKEN_KEY), usable(self._peer_files), tuple(problems))
+        key, peer = usable(self._token_key).get(TOKEN_KEY), usable(lambda: self._peer_files(now))
+        return SourceSecrets(key, peer, tuple(problems))
 
     def _token_key(self) -> dict[str, bytes]:
         auth, adoption = self.cluster.spec.auth, self.cluster.record.adoption
@@ -78,10 +87,15 @@ class Offered:
             raise ValueError(f"{TOKEN_KEY} in Secret {name} is not the key that the source uses. Restore that key")
         return {TOKEN_KEY: key}
 
-    def _peer_files(self) -> dict[str, bytes]:
+    def _peer_files(self, now: datetime) -> dict[str, bytes]:
         adopt = self.cluster.spec.bootstrap.adopt
-        name = None if adopt is None else adopt.peer_secret_name
-        return {} if name is None else {key: self._file(name, key) for key in PEER_FILES}
+        if adopt is None or (name := adopt.peer_secret_name) is None:
+            return {}
+        files = {key: self._file(name, key) for key in PEER_FILES}
+        for each in ("tls", "dial"):
+            if problem := peer_problem(KeyPair(files[f"{each}.crt"], files[f"{each}.key"]), files[CA_BUNDLE], now=now):
+                raise ValueError(f"{each}.crt in Secret {name} is unusable: {problem}")
+        return files
 
     def _data(self, name: str) -> Mapping[str, bytes]:
         if name not in self.secrets:

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from functools import lru_cache
+from itertools import zip_longest
 from typing import TypeVar
 
 from cryptography import x509
@@ -13,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from etcd_operator.pki.check import ca_problem
+from etcd_operator.pki.check import ca_problem, is_issued
 from etcd_operator.pki.issue import CACHED, Fresh, KeyPair, Profile, extension, issue, private_key
 from etcd_operator.pki.paths import Path, is_root, server_path, title, usage_problem, validity_problem
 from etcd_operator.pki.reading import read_certificates, read_key
@@ -107,6 +108,28 @@ def verified_server(server: KeyPair, roots: bytes, *, name: str, now: datetime) 
         raise ValueError(f"its DNS names don't include {name}")
     path = server_path(own, others, _read_roots(roots), now)
     return KeyPair(_pem(path[:-1] or path), key), _pem(path[-1:])
+
+
+def peer_problem(pair: KeyPair, roots: bytes, *, now: datetime) -> str | None:
+    """Return why members that trust `roots` would reject this chain, as a clause; None if no reason is known.
+
+    It checks the key, the signatures and the times, which is what goes wrong in a renewal.
+    """
+    try:
+        with _readable():
+            chain, trusted = read_certificates(pair.certificate), read_certificates(roots)
+            if chain[0].public_key() != private_key(pair.key).public_key():
+                return "its key belongs to another certificate"
+    except ValueError as error:
+        return str(error)
+    for each, following in zip_longest(chain, chain[1:]):
+        if problem := validity_problem(each, now):
+            return f"{title(each)} {problem}"
+        if any(is_issued(each, by=root) and not validity_problem(root, now) for root in trusted):
+            return None
+        if following is None or not is_issued(each, by=following):
+            break
+    return "no valid certificate in ca.crt has issued it"
 
 
 def _read_pair(pair: KeyPair, now: datetime) -> tuple[x509.Certificate, Path, bytes]:

@@ -58,7 +58,7 @@ class Metrics:
         self.damage_repaired = gauge("damaged_member_timestamp_seconds", "When a damaged member was last replaced")
         self.certificate_expiry = gauge(
             "certificate_expiry_timestamp_seconds",
-            "When the first chain of a kind expires: peer-ca, client-ca, peer, server, client or operator",
+            "When the first chain of a kind expires: peer-ca, client-ca, peer, server, client, operator or source",
             "certificate",
         )
         self.certificate_warning = gauge(

@@ -10,7 +10,7 @@ from etcd_operator import pki
 from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.resources.ca import ca_names, read_authorities
 from etcd_operator.resources.names import Identity
-from etcd_operator.resources.secret import CERTIFICATE, PEER_CERTIFICATE, SERVER_CERTIFICATE
+from etcd_operator.resources.secret import CERTIFICATE, PEER_CERTIFICATE, SERVER_CERTIFICATE, SOURCE_FILES
 from etcd_operator.resources.trust import CLIENT, PEER
 
 if TYPE_CHECKING:
@@ -49,6 +49,18 @@ def expiries(observed: Observation) -> Iterator[Expiry]:
         for found in dict.fromkeys(each.server for each in ca.trusted if each.server is not None):
             yield _of_credential("server", f"a server certificate in Secret {name}", found, ca)
     yield from _of_issued(observed, cas)
+    yield from _of_source(observed)
+
+
+def _of_source(observed: Observation) -> Iterator[Expiry]:
+    """Yield the first to expire of the certificates that members have from the CA of an adoption's source."""
+    cluster = observed.cluster
+    secret = observed.secrets.get(Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid).operator_secret)
+    files = (secret.data.get(key, b"") for key in SOURCE_FILES if secret is not None and key.endswith(".crt"))
+    if ends := {pem: end for pem in files if (end := pki.expires_at(pem))}:
+        first, advice = min(ends, key=ends.__getitem__), "renew that Secret, or finish the adoption"
+        what = "a certificate from the Secret in adopt.peerSecretName"
+        yield Expiry("source", what, ends[first], _warns_at(first, WARN_BEFORE_ISSUED), advice)
 
 
 def _of_credential(kind: str, what: str, found: Credential, ca: Authority) -> Expiry:

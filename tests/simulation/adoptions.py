@@ -184,6 +184,15 @@ def _restore(world):
     world.server.create(Kind.RESTORE, NAMESPACE, {"metadata": {"name": "too-early"}, "spec": wanted})
 
 
+def _forgotten(when):
+    return events.wipe_status("adoption", when=when)
+
+
+def _is_secured(world):
+    outcomes.healthy(world.replicas, kept=outcomes.ANY)(world)
+    require(world, world.status["tls"]["peer"] == "Mutual", f"the stage is {world.status['tls']}")
+
+
 def _raise_alarm(world):
     world.etcd.alarms = frozenset({"NOSPACE"})
 
@@ -228,6 +237,7 @@ _ADOPTED = (
         "after an old member was emptied", adopted, Source(), _event("old-0 is emptied", _ghost, _holds), _FINISH
     ),
     _scenario("after someone has removed an old member", adopted, Source(), _REMOVE_OLD, _FINISH),
+    _scenario("ends without its record", _is_secured, _SECURE, _FINISH, _forgotten(_in("Securing"))),
 )
 
 _HELD = (
@@ -254,6 +264,12 @@ _GIVEN_BACK = (
 
 _CHANGED = BlockReason.SOURCE_CHANGED
 _STOPPED = (
+    _scenario(
+        "stops without its record",
+        _blocked(BlockReason.STATUS_LOST, "status.adoption is gone", in_phase=None),
+        Source(),
+        _forgotten(_holds),
+    ),
     _scenario(
         "stops for an unknown member", _blocked(_CHANGED, "member remove", in_phase="Holding"), Source(), _ADD, _FINISH
     ),
@@ -334,14 +350,21 @@ _REFUSED = (
         _UNREACHABLE,
         "rejects the operator",
         _SIMPLE,
-        before=lambda world: source.offer(world, "source", {"password": b"wrong"}),
+        before=lambda world: source.offer(world, "source", _SIMPLE.login("wrong")),
     ),
     _refusal(
         "a Secret for another cluster",
         _UNREACHABLE,
         "label secret source",
         _SIMPLE,
-        before=lambda world: source.offer(world, "source", {"password": source.PASSWORD.encode()}, to="another"),
+        before=lambda world: source.offer(world, "source", _SIMPLE.login(), to="another"),
+    ),
+    _refusal(
+        "an endpoint that the Secret doesn't name",
+        _UNHEALTHY,
+        "the password is sent only to",
+        _SIMPLE,
+        before=lambda world: source.offer(world, "source", replace(_SIMPLE, size=2).login()),
     ),
     _refusal("the name of the source's Service", BlockReason.NAME_CONFLICT, "Service", before=_source_has_the_name),
 )

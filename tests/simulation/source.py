@@ -111,6 +111,10 @@ class Source:
             }
         )
 
+    def login(self, password=PASSWORD):
+        """Return the keys of a Secret with which the operator logs in at the old members."""
+        return {"password": password.encode(), "endpoints": ",".join(map(self.client_url, self.names)).encode()}
+
     def start(self, world):
         """Let the old members run, and create the Secrets that the spec names."""
         world.etcd.source = self
@@ -120,7 +124,7 @@ class Source:
         if self.tokens != "Unused":
             enable_auth(world)
         pair = {"ca.crt": _CA.certificate, "tls.crt": _ROOT.certificate, "tls.key": _ROOT.key}
-        offer(world, "source", {"password": PASSWORD.encode()} | (pair if self.client_tls else {}))
+        offer(world, "source", self.login() | (pair if self.client_tls else {}))
         offer(world, "source-peer", pair | {"dial.crt": _CERTIFICATE.certificate, "dial.key": _CERTIFICATE.key})
         offer(world, "token", {"token.key": TOKEN_KEY})
 

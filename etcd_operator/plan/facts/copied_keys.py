@@ -57,8 +57,10 @@ def _kept(state: ClusterState, holders: Iterable[str], wanted: Iterable[str]) ->
 
 
 def copy_blockers(state: ClusterState) -> Iterator[Blocker]:
-    """Report that members can't get the token key."""
-    auth = state.spec.auth
+    """Report that members keep their last copy of the source's certificates, or can't get the token key."""
+    auth, offered = state.spec.auth, state.observed.source_secrets
+    if state.spec.tls.peer in WITH_SOURCE_CA and not offered.peer and offered.problems:
+        yield Blocker("use adopt.peerSecretName", BlockReason.TLS_SECRET_UNUSABLE, offered.problems[-1])
     if auth is None or auth.jwt is None or not state.record.all_members or keys.TOKEN_KEY in operator_copies(state):
         return
     message = (

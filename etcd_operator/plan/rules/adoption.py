@@ -33,6 +33,7 @@ from etcd_operator.plan.facts.joining import has_started
 from etcd_operator.plan.facts.placement import leadership_target, removal_candidate
 from etcd_operator.plan.facts.source import agreed_members, consent_request, source_blockers, token_type
 from etcd_operator.plan.graceful_stop import stop_traffic
+from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import REQUEUE_STABLE, Awaited, MoveLeader, NextStep, Plan, Remove, save
 from etcd_operator.plan.state import act, wait
 from etcd_operator.record import MembershipRecord, PendingCleanup, Removal, RemovalCause
@@ -266,7 +267,7 @@ def next_step(state: ClusterState) -> NextStep | None:
         return None
     if adoption.phase is Phase.CANCELLED if adoption else _stage(state) is AdoptionStage.CANCEL:
         message = f"Delete the EtcdCluster with {etcd % 'delete'}, and then run etcdctl del {CONSENT_KEY} in the source"
-        return NextStep(NextAction.DELETE, f"The source is on its own. {message}")
+        return NextStep(NextAction.DELETE, f"The source is on its own. {message}{_delete_secrets(state)}")
     if adoption is None:
         source = state.observed.source
         asks = source.without_consent and not (source.views or source.is_kubernetes or source.taken)
@@ -274,12 +275,20 @@ def next_step(state: ClusterState) -> NextStep | None:
     return _next_step(state, adoption, etcd % "patch")
 
 
+def _delete_secrets(state: ClusterState) -> str:
+    adopt = state.spec.bootstrap.adopt
+    names = [name for name in (adopt.credentials_secret_name, adopt.peer_secret_name) if name] if adopt else []
+    return f". Delete Secret {' and '.join(names)} too" if names else ""
+
+
 def _next_step(state: ClusterState, adoption: Adoption, patch: str) -> NextStep | None:
     if adoption.phase is Phase.COMPLETE:
         message = (
             "The adoption is complete. You can remove bootstrap.adopt, and set tls.peer to Mutual in the same edit"
         )
-        return NextStep(NextAction.REMOVE_FIELD, f"{message}. Then run etcdctl del {CONSENT_KEY}")
+        return NextStep(
+            NextAction.REMOVE_FIELD, f"{message}. Then run etcdctl del {CONSENT_KEY}{_delete_secrets(state)}"
+        )
     membership = state.membership
     if membership is None or not facts.is_complete(state, membership):
         return None
@@ -293,7 +302,8 @@ def _next_step(state: ClusterState, adoption: Adoption, patch: str) -> NextStep 
         return NextStep(NextAction.FINISH, f"{first} with: {patch} --type=merge -p '{finish}'. To go back, use Cancel")
     old = [each.name for each in adoption.source if each.name in membership.source]
     is_calm = membership.leader is not None and membership.healthy == membership.size and not membership.unmanaged
-    if adoption.phase is Phase.DRAINING and old and is_calm and may_stop(membership.size, membership.healthy):
+    would_remove = adoption.phase is Phase.DRAINING and not (state.spec.paused or hold(state, Operation.CHANGE_MEMBERS))
+    if would_remove and old and is_calm and may_stop(membership.size, membership.healthy):
         message = f"Make sure that no application needs {old[-1]}, and stop it. The operator then removes it from etcd"
         return NextStep(NextAction.STOP_MEMBER, message, old[-1])
     return None

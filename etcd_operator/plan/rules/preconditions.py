@@ -69,11 +69,18 @@ def _record_lost(state: ClusterState) -> Blocker | None:
     if cluster.spec.bootstrap.adopt is not None and state.record.bootstrapped and not cluster.reported.has_tls:
         message = f"status.tls is gone, so it is unknown how far the adoption has come. {_recover(state)}"
         return Blocker("continue the adoption", BlockReason.STATUS_LOST, message)
+    if state.spec.tls.guest and state.record.adoption is None and _lists_other_voters(state):
+        message = f"status.adoption is gone, but etcd lists voters that may be old members. {_recover(state)}"
+        return Blocker("continue the adoption", BlockReason.STATUS_LOST, message)
     proof = _bootstrapped_once(state)
     if proof and not state.record.accepts_clients:
         message = f"status.clusterID is gone, but {proof} shows that the cluster has bootstrapped. {_recover(state)}"
         return Blocker("start the members", BlockReason.STATUS_LOST, message)
     return None
+
+
+def _lists_other_voters(state: ClusterState) -> bool:
+    return state.membership is not None and any(not entry.is_learner for entry in state.membership.unmanaged)
 
 
 def _recover(state: ClusterState) -> str:

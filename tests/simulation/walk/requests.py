@@ -399,6 +399,8 @@ def expel(cluster, number):
         return False
     removal = Remove(known.members[sorted(known.voters)[number % known.size]].id)
     events.etcdctl("", lambda _: removal, when=at_once).do(world)
+    if world.etcd.source is not None:
+        world.etcd.source = replace(world.etcd.source, meddled=True)
     return True
 
 
