@@ -60,6 +60,9 @@ REPLACE = f"{GROUP}/replace"
 ACCEPT_ROLLBACK = f"{GROUP}/accept-rollback"
 """The annotation with which a user accepts a rollback. Its value is when that was detected, so it accepts no other."""
 
+ADOPTED_FROM = f"{GROUP}/adopted-from"
+"""The annotation of an EtcdCluster with the workload that it adopts, as NAMESPACE/KIND/NAME, for the plugin."""
+
 RECOVERING = f"{GROUP}/recovering"
 """The annotation of an EtcdCluster while `kubectl etcd recover` runs: its earlier UID, and whether it was paused."""
 

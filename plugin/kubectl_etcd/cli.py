@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from kubectl_etcd import change_cli, read_cli, replace_cli, revert_cli, top_cli
+from kubectl_etcd import adopt_cli, change_cli, read_cli, replace_cli, revert_cli, top_cli
 from kubectl_etcd.errors import nearest
 from kubectl_etcd.options import kubectl_options
 from kubectl_etcd.terminal import clean, say
@@ -67,6 +67,7 @@ for _each in (
     *revert_cli.COMMANDS,
     *change_cli.COMMANDS,
     replace_cli.replace,
+    adopt_cli.adopt,
     completion,
     complete,
 ):

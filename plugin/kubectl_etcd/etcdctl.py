@@ -80,7 +80,7 @@ def command(kube: Kube, health: Health, member: str, *, local: bool, stdin: bool
         files = _operators_files(kube, health) if scheme == "https" else []
         # The user's certificate doesn't name 127.0.0.1. Kubernetes has already proved which Pod is at the other end.
         files += ["--insecure-skip-tls-verify"] if users_server else []
-        return [program, f"--endpoints={scheme}://127.0.0.1:{_forward(kube, namespace, member)}", *files]
+        return [program, f"--endpoints={scheme}://127.0.0.1:{forward(kube, namespace, member)}", *files]
     files = [f"--cacert={_IN_POD}/client-ca.crt"] if scheme == "https" else []
     files += [f"--cert={_IN_POD}/server.crt", f"--key={_IN_POD}/server.key"] if mode == "Mutual" else []
     run = ["kubectl", *kube.kubectl.flags, "exec", f"--namespace={namespace}", f"pod/{member}", "--container=etcd"]
@@ -112,9 +112,10 @@ def _operators_files(kube: Kube, health: Health) -> list[str]:
     return [f"--{flag}={folder / key}" for flag, key in flags.items()]
 
 
-def _forward(kube: Kube, namespace: str, member: str) -> int:
+def forward(kube: Kube, namespace: str, member: str, remote: int = 2379) -> int:
+    """Return a local port that leads to a Pod's until the plugin ends."""
     errors = kube.kubectl.enter_context(tempfile.TemporaryFile())  # noqa: SIM115 - closed with the context
-    arguments = ("port-forward", f"--namespace={namespace}", "--address=127.0.0.1", f"pod/{member}", ":2379")
+    arguments = ("port-forward", f"--namespace={namespace}", "--address=127.0.0.1", f"pod/{member}", f":{remote}")
     process = kube.kubectl.start(*arguments, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors)
     port = re.search(rb"127\.0\.0\.1:(\d+)", process.stdout.readline() if process.stdout else b"")
     if port is None:
@@ -147,9 +148,9 @@ def _relay(source: IO[bytes], target: TextIO) -> None:
         target.flush()
 
 
-def output(line: Sequence[str]) -> bytes:
+def output(line: Sequence[str], environment: dict[str, str] | None = None) -> bytes:
     """Return the output of etcdctl. Raises PluginError with its last line if it fails."""
-    done = subprocess.run(line, stdin=subprocess.DEVNULL, capture_output=True, check=False)  # noqa: S603
+    done = subprocess.run(line, stdin=subprocess.DEVNULL, capture_output=True, check=False, env=environment)  # noqa: S603
     if done.returncode:
         lines = [
             each

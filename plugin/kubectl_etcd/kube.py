@@ -28,6 +28,7 @@ _GROUPS = {
     "leases": "/apis/coordination.k8s.io/v1",
     "networkpolicies": "/apis/networking.k8s.io/v1",
     "poddisruptionbudgets": "/apis/policy/v1",
+    "statefulsets": "/apis/apps/v1",
     "storageclasses": "/apis/storage.k8s.io/v1",
 }
 _SKEW_THAT_MATTERS = timedelta(seconds=2)

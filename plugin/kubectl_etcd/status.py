@@ -12,6 +12,7 @@ from etcd_operator.resources.ownership import CLUSTER_UID
 from etcd_operator.resources.quantity import rounded
 from kubectl_etcd import clusters, placement, streams
 from kubectl_etcd import health as healths
+from kubectl_etcd.adopt import progress as adoption
 from kubectl_etcd.errors import ApiError
 from kubectl_etcd.findings import findings
 from kubectl_etcd.terminal import BAD, BOLD, DIM, GOOD, WARN, Part, Styled, document, say, table, warn
@@ -56,6 +57,9 @@ def show_one(kube: Kube, health: Health, output: str | None) -> None:
         table(
             map(_member_row, health.members), header=("MEMBER", "ROLE", "NODE", "VERSION", "SIZE", "REVISION", "HEALTH")
         )
+    if "adoption" in health.status:
+        say()
+        adoption.show(kube, health)
     if found := [each for each in findings(health) if each.reason != "MemberUnhealthy"]:
         say()
         for each in found:
@@ -119,6 +123,7 @@ def summary(health: Health) -> Json:
         "knownDefects": known_defects(health),
         "members": [_member_summary(member) for member in health.members],
         "backup": health.status.get("backup"),
+        "adoption": health.status.get("adoption"),
         "plan": health.status.get("plan"),
         "findings": [
             {"reason": each.reason, "message": each.message, "urgent": each.urgent} for each in findings(health)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.restore import FINAL_PHASES
 from kubectl_etcd import clusters, runbook
 from kubectl_etcd import health as healths
+from kubectl_etcd.adopt import progress as adoption
 from kubectl_etcd.errors import ApiError
 from kubectl_etcd.findings import RUNBOOKS, Finding, findings
 from kubectl_etcd.kube import attempt
@@ -37,6 +38,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
         since = f" for {age(plan['since'], kube.now())}" if "since" in plan else ""
         say("The operator's last plan: ", Styled(plan["action"], BOLD), f"{since}, {plan['message']}")
         say()
+    adoption.show(kube, health)
     for each in found:
         say(Styled(each["reason"], BAD if each["urgent"] else WARN), f": {each['message']}")
         for command in each["commands"]:
@@ -44,7 +46,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
         if each["runbook"]:
             say("  $ ", Styled(each["runbookCommand"], DIM))
         say()
-    if not found:
+    if not found and "next" not in health.status.get("adoption", {}):
         confirmed = health.operator.running
         say(Styled("Nothing needs your attention.", GOOD) if confirmed else "No problems are known.")
 

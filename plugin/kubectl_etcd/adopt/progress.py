@@ -1,0 +1,64 @@
+"""Shows both sides of an adoption, and turns `status.adoption.next` into a command."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from typing import TYPE_CHECKING
+
+from etcd_operator.resources.ownership import ADOPTED_FROM
+from kubectl_etcd import clusters
+from kubectl_etcd.terminal import BOLD, Styled, say, table
+
+if TYPE_CHECKING:
+    from kubectl_etcd.health import Health
+    from kubectl_etcd.kube import Json, Kube
+
+
+def show(kube: Kube, health: Health) -> None:
+    """Print the old members and the next step; nothing for a cluster without an adoption."""
+    adoption = health.status.get("adoption", {})
+    if members := [each for each in adoption.get("members", ()) if adoption["phase"] != "Complete"]:
+        rows = (
+            (each.get("name", ""), each["id"], each["state"] + ", leader" * each.get("leader", False))
+            for each in members
+        )
+        table(rows, header=("OLD MEMBER", "ID", "STATE"))
+        say()
+    if step := adoption.get("next"):
+        say(Styled(f"Adoption: {adoption.get('phase', 'Checking')}.", BOLD), f" {step['message']}")
+        for command in commands(kube, health, step):
+            say("  $ ", Styled(command, BOLD))
+        say()
+
+
+def commands(kube: Kube, health: Health, step: Json) -> list[str]:
+    """Return the commands for the next step. Those that concern the source need the annotation that names it."""
+    cluster = health.cluster
+    if step["action"] == "Finish":
+        patches = (
+            json.dumps({"spec": {"bootstrap": {"adopt": {"stage": stage}}}}, separators=(",", ":"))
+            for stage in ("Finish", "Cancel")
+        )
+        return [
+            clusters.typed(kube, cluster, "patch", "etcd", health.name, "--type=merge", "-p", each) for each in patches
+        ]
+    namespace, _, source = cluster["metadata"].get("annotations", {}).get(ADOPTED_FROM, "").partition("/")
+    where = ("-n", namespace, *kube.kubectl.flags)
+    if step["action"] == "Consent" and source:
+        moved = (
+            () if namespace == clusters.namespace_of(cluster) else (f"--to-namespace={clusters.namespace_of(cluster)}",)
+        )
+        secret = cluster["spec"]["bootstrap"]["adopt"].get("credentialsSecretName")
+        login = (f"--credentials={secret}",) if secret and not moved else ()
+        return [
+            shlex.join(
+                ("kubectl", "etcd", "adopt", source, *where, f"--name={health.name}", *moved, *login, "--consent")
+            )
+        ]
+    if step["action"] == "StopMember" and source.startswith("statefulset/"):
+        running = sum(each["state"] in {"Healthy", "Unhealthy"} for each in health.status["adoption"]["members"])
+        return [shlex.join(("kubectl", "scale", source, *where, f"--replicas={max(running - 1, 0)}"))]
+    if step["action"] == "StopMember" and source:
+        return [shlex.join(("kubectl", "delete", "pod", step["member"], *where))]
+    return []

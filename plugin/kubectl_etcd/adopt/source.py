@@ -1,0 +1,149 @@
+"""Asks the source's members with etcdctl.
+
+etcdctl runs in one of their Pods. If it needs a password or a certificate, it runs on the user's machine instead, so
+that no secret is on a command line or in Kubernetes' audit log.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import tempfile
+from pathlib import Path, PurePosixPath
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.etcd.versions import Version, running_version
+from kubectl_etcd import etcdctl
+from kubectl_etcd.adopt.workload import content, secret_data
+from kubectl_etcd.clusters import name_of
+from kubectl_etcd.errors import PluginError
+
+if TYPE_CHECKING:
+    from kubectl_etcd.adopt.workload import Workload
+    from kubectl_etcd.kube import Json, Kube
+
+_FILES = {"cacert": "ca.crt", "cert": "tls.crt", "key": "tls.key"}
+_KEYS = ("username", "password", *_FILES.values())
+
+
+class Source(NamedTuple):
+    """What the members say. `members` are entries of etcd's member list, and `size` is that of the database."""
+
+    cluster_id: str
+    version: Version
+    members: list[Json]
+    size: int
+    errors: list[str]
+    has_auth: bool
+    is_kubernetes: bool
+
+
+def client_port(workload: Workload) -> tuple[str, int]:
+    """Return the scheme and the port at which members listen for clients. TLS wins if they have both."""
+    urls = re.findall(r"(https?)://[^,]*:(\d+)", workload.settings.get("listen-client-urls", ""))
+    scheme, port = max(urls, default=("http", "2379"))
+    return scheme, int(port)
+
+
+def credentials(kube: Kube, workload: Workload, given: str | None) -> dict[str, bytes]:
+    """Return what a client of the source needs: from the Secret `given`, or else from what the members use."""
+    if given is None and workload.kind == "etcdcluster" and client_port(workload)[0] == "https":
+        given = f"{name_of(workload.body)}-operator"
+    if given is not None:
+        found = {key: value for key, value in secret_data(kube, workload.namespace, given).items() if key in _KEYS}
+        if not found:
+            raise PluginError(f"Secret {given} has none of the keys {', '.join(_KEYS)}")
+        return found
+    settings = workload.settings
+    files = {
+        "password": workload.secrets.get("root-password") or workload.secret_of(settings.get("root-password-file", ""))
+    }
+    if client_port(workload)[0] == "https" and "cert-file" in settings:
+        beside = str(PurePosixPath(settings["cert-file"]).with_name("ca.crt"))
+        files["ca.crt"] = workload.secret_of(settings.get("trusted-ca-file", beside))
+        if requires_certificates(workload):
+            files |= {
+                "tls.crt": workload.secret_of(settings["cert-file"]),
+                "tls.key": workload.secret_of(settings["key-file"]),
+            }
+    found = {key: value for key, where in files.items() if (value := content(kube, workload, where))}
+    found |= {"password": settings["root-password"].encode()} if settings.get("root-password") else {}
+    return found | {"username": b"root"} if "password" in found else found
+
+
+def requires_certificates(workload: Workload) -> bool:
+    """Return whether clients need a certificate. etcd demands one as soon as it has a CA."""
+    return workload.is_on("client-cert-auth") or "trusted-ca-file" in workload.settings
+
+
+class Client:
+    """etcdctl, connected to one member of the source until the plugin ends."""
+
+    def __init__(self, kube: Kube, workload: Workload, secrets: dict[str, bytes]) -> None:
+        (scheme, port), pod = client_port(workload), name_of(workload.pods[0])
+        # Kubernetes has proved which Pod is at the other end, and the certificate needn't name 127.0.0.1.
+        unverified = ["--insecure-skip-tls-verify", "--insecure-transport=false"] if scheme == "https" else []
+        self._environment = None
+        if secrets.keys() <= {"ca.crt"}:
+            run = (
+                "exec",
+                f"--namespace={workload.namespace}",
+                f"pod/{pod}",
+                f"--container={workload.container['name']}",
+            )
+            endpoint = (
+                []
+                if any(each["name"] == "ETCDCTL_ENDPOINTS" for each in workload.container.get("env", ()))
+                else [f"--endpoints={scheme}://127.0.0.1:{port}"]
+            )
+            self._line = ["kubectl", *kube.kubectl.flags, *run, "--", "etcdctl", *endpoint, *unverified]
+            return
+        if (program := shutil.which("etcdctl")) is None:
+            raise PluginError("etcdctl is not in PATH. Install it: this source needs a password or a certificate")
+        folder = Path(kube.kubectl.enter_context(tempfile.TemporaryDirectory(prefix="kubectl-etcd-")))
+        files = {flag: folder / key for flag, key in _FILES.items() if key in secrets and scheme == "https"}
+        for file in files.values():
+            file.write_bytes(secrets[file.name])
+        local = etcdctl.forward(kube, workload.namespace, pod, port)
+        self._line = [program, f"--endpoints={scheme}://127.0.0.1:{local}", *unverified]
+        self._line += [f"--{flag}={file}" for flag, file in files.items()]
+        self._environment = {key: value for key, value in os.environ.items() if not key.startswith("ETCDCTL_")}
+        if "password" in secrets:
+            user = secrets.get("username", b"root").decode().strip()
+            self._environment |= {"ETCDCTL_USER": user, "ETCDCTL_PASSWORD": secrets["password"].decode().rstrip("\r\n")}
+
+    def run(self, *arguments: str) -> Any:
+        """Run a command, and return its JSON. Raises PluginError."""
+        try:
+            return json.loads(etcdctl.output([*self._line, *arguments, "--write-out=json"], self._environment))
+        except PluginError as error:
+            if not re.search("user name|authentication failed|permission denied|certificate", str(error)):
+                raise
+            raise PluginError(
+                f"{error}\nPut the credentials of etcd's root user into a Secret ({', '.join(_KEYS)}), and name "
+                "it with --credentials"
+            ) from None
+
+
+def ask(client: Client) -> Source:
+    """Read the source. Raises PluginError if it has no quorum."""
+    status, listed = client.run("endpoint", "status")[0]["Status"], client.run("member", "list")
+    version = running_version(status["version"])
+    if version.minor < 5:  # noqa: PLR2004 - 3.4 has no auth status
+        raise PluginError(f"the source runs etcd {version}. Upgrade it to 3.5 first, or migrate with a snapshot")
+    stores = (
+        client.run("get", f"{prefix}/namespaces/kube-system", "--keys-only")
+        for prefix in ("/registry", "/kubernetes.io")
+    )
+    return Source(
+        cluster_id=hex_id(listed["header"]["cluster_id"]),
+        version=version,
+        members=sorted(listed["members"], key=lambda each: each.get("name", "")),
+        size=status.get("dbSize", 0),
+        errors=status.get("errors", []),
+        has_auth=client.run("auth", "status").get("enabled", False),
+        is_kubernetes=any(each.get("count") for each in stores),
+    )
