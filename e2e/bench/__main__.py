@@ -7,6 +7,7 @@ import typer
 from rich.console import Console
 
 from e2e.bench import (
+    adopt,
     backups,
     create,
     faults,
@@ -59,6 +60,7 @@ SCENARIOS: dict[str, Scenario | LocalScenario] = {
     "restore-in-place": in_place.FROM_BACKUP,
     "restore-from-volumes": in_place.FROM_VOLUMES,
     "revert": revert.SCENARIO,
+    "adopt": adopt.SCENARIO,
     "plugin": plugin.SCENARIO,
     "backup": backups.BACKUP,
     "fetch": backups.FETCH,

@@ -1,0 +1,142 @@
+"""A running etcd moves to the operator with the commands that the plugin prints, while an application uses it."""
+
+import json
+from contextlib import contextmanager
+
+import pytest
+
+from e2e.support.backups import back_up
+from e2e.support.clusters import VERSION
+from e2e.support.guarantees import wait_for_writes
+from e2e.support.invariants import all_members_have_the_same_data
+from e2e.support.kube import Kind
+from e2e.support.restores import EtcdRestore
+from e2e.support.sources import NAME, Source, awaits
+from e2e.support.store import Store
+from e2e.support.subscriber import subscribed
+from e2e.support.waiting import eventually
+from e2e.support.writer import Writer
+
+NEXT_VERSION = "3.7.5"
+
+
+@contextmanager
+def _in_use(source, folder):
+    """Check that an application loses no write, no event and no lease during the block."""
+    with subscribed(source.etcdctl(folder), "order", folder) as application:
+        with Writer({NAME: source.service()}, prefix="order", interval=0.05) as writer:
+            wait_for_writes(writer)
+            yield application
+            wait_for_writes(writer)
+        assert set(writer.acknowledged) <= set(application.run("get", "--prefix", "order", "--keys-only").split())
+        assert application.lost_events(writer.acknowledged) == []
+        assert application.has_lease()
+
+
+def _listed(application):
+    """Return the cluster's ID, and whether each member votes."""
+    found = json.loads(application.run("member", "list", "--write-out=json"))
+    return found["header"]["cluster_id"], {each.get("name"): not each.get("isLearner") for each in found["members"]}
+
+
+def _holding(source):
+    shop = source.apply(source.manifest())
+    source.follow_advice(shop, "Consent")
+    awaits(shop, "Finish")
+    return shop
+
+
+def _adopted(source, folder):
+    with _in_use(source, folder) as application:
+        cluster_id, old = _listed(application)
+        shop = _holding(source)
+        ours = [votes for name, votes in _listed(application)[1].items() if name not in old]
+        assert sorted(ours) == [False, True, True]
+        source.move_applications(shop)
+        source.finish(shop)
+        assert _listed(application) == (cluster_id, dict.fromkeys(shop.members(), True))
+    shop.change(bootstrap=None, tls={"peer": "Mutual"})
+    all_members_have_the_same_data(shop.becomes_healthy())
+    assert all(url.startswith("https:") for url in _peer_urls(shop))
+    return shop
+
+
+def _peer_urls(shop):
+    with shop.etcd() as etcd:
+        return [url for member in etcd.member_list().members for url in member.peer_urls]
+
+
+def _is_restored_and_upgraded(shop, cluster):
+    cluster.have_etcd(NEXT_VERSION)
+    Store(shop.kube, shop.namespace).start(cluster)
+    shop.change(backup={"storeName": "prod", "beforeUpgrade": False})
+    path = back_up(shop, "adopted")["path"]
+    with shop.etcd() as etcd:
+        etcd.put("order/000005", "a mistake")
+    EtcdRestore(shop, "back").apply(backup={"storeName": "prod", "path": path}).completes()
+    shop.change(version=NEXT_VERSION)
+    eventually(lambda: shop.runs(NEXT_VERSION))
+    with shop.etcd() as etcd:
+        assert etcd.get("order/000005") == "order/000005"
+
+
+@pytest.mark.parametrize(
+    ("peers", "tokens"), [("Disabled", ""), ("Auto", "jwt"), ("Mutual", "")], ids=["plain", "auto-tls-jwt", "own-ca"]
+)
+def test_a_stateful_set_is_adopted_and_then_works_like_any_cluster(cluster, kube, namespace, tmp_path, peers, tokens):
+    shop = _adopted(Source(kube, namespace, peers, tokens).start(), tmp_path)
+    _is_restored_and_upgraded(shop, cluster)
+
+
+def test_a_cancelled_adoption_leaves_the_source_as_it_was(kube, namespace, tmp_path):
+    source = Source(kube, namespace, tokens="simple").start()
+    with _in_use(source, tmp_path) as application:
+        before = _listed(application), _objects(source)
+        shop = _holding(source)
+        shop.change(bootstrap={"adopt": {"stage": "Cancel"}})
+        awaits(shop, "Delete")
+        assert (_listed(application), _objects(source)) == before
+
+
+def test_the_source_survives_the_deletion_of_the_etcd_cluster_and_the_plugin_removes_its_members(
+    kube, namespace, tmp_path
+):
+    source = Source(kube, namespace).start()
+    with _in_use(source, tmp_path) as application:
+        before = _listed(application)
+        shop = _holding(source)
+        shop.delete()
+        shop.becomes_gone()
+        source.clean_up()
+        assert _listed(application) == before
+
+
+def test_a_source_that_can_not_be_adopted_gets_a_sentence_and_stays_unchanged(kube, namespace):
+    source = Source(kube, namespace).start()
+    before, manifest = source.ctl("member", "list"), source.manifest()
+    adopt, quota = manifest["spec"]["bootstrap"]["adopt"], manifest["spec"]["etcd"]["quota"]
+    endpoints, adopt["endpoints"] = adopt["endpoints"], [f"http://nothing.{namespace}.svc:2379"]
+    manifest["spec"]["etcd"]["quota"] = "128Mi"
+    shop = source.apply(manifest)
+    shop.becomes_blocked("SourceUnreachable", "nothing")
+    shop.change(bootstrap={"adopt": {"endpoints": endpoints}})
+    shop.becomes_blocked("ConsentMissing")
+    source.follow_advice(shop, "Consent")
+    shop.becomes_blocked("SourceMismatch", "quota")
+    kube.kubectl(f"--namespace={namespace}", "scale", f"statefulset/{NAME}", "--replicas=2")
+    eventually(lambda: _is_gone(source, f"{NAME}-2"))
+    shop.change(etcd={"quota": quota}, version=VERSION)
+    shop.becomes_blocked("SourceUnhealthy", f"{NAME}-2")
+    assert (source.ctl("member", "list"), shop.pods()) == (before, [])
+
+
+def _is_gone(source, pod):
+    assert source.kube.find(Kind.POD, source.namespace, pod) is None
+
+
+def _objects(source):
+    """Return the version of each object of the source that users write."""
+    pods = source.kube.list(Kind.POD, source.namespace, labels=f"app={NAME}")
+    others = (source.kube.get(kind, source.namespace, NAME) for kind in (Kind.SERVICE, Kind.SECRET))
+    generation = source.kube.get(Kind.STATEFUL_SET, source.namespace, NAME)["metadata"]["generation"]
+    return [each["metadata"]["uid"] for each in pods], [it["metadata"]["resourceVersion"] for it in others], generation

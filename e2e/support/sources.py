@@ -1,0 +1,248 @@
+"""A StatefulSet of etcd as people run it without the operator, and a user who moves it with the plugin."""
+
+import shlex
+import subprocess
+from base64 import b64decode
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Self
+
+import yaml
+
+from e2e.cluster import binaries
+from e2e.support.application import REPOSITORY
+from e2e.support.certificates import foreign
+from e2e.support.clusters import SMALL, VERSION, EtcdCluster
+from e2e.support.kube import Json, Kind, Kube
+from e2e.support.plugin import TIMEOUT, Plugin
+from e2e.support.store import secret
+from e2e.support.waiting import eventually
+from etcd_operator import pki
+from etcd_operator.etcd.client import Endpoint, Tls
+
+NAME, PASSWORD = "shop-etcd", "not-a-secret"
+APPLICATIONS = "shop-etcd-client"
+"""The Service that applications use, first for the old members and then for the new ones."""
+
+_FILES = "/etc/etcd"
+
+
+@dataclass(frozen=True, slots=True)
+class Source:
+    """Three members, with the variables that the Bitnami chart sets.
+
+    `peers` is a value of `bootstrap.adopt.peerTLS`. With "Mutual", one CA of the source signs the certificates of both
+    ports. With `tokens`, which is "simple" or "jwt", clients need root's password.
+    """
+
+    kube: Kube
+    namespace: str
+    peers: str = "Disabled"
+    tokens: str = ""
+    version: str = VERSION
+
+    def start(self, **variables: str) -> Self:
+        """Create the StatefulSet with further `variables`, and wait until all members serve."""
+        self.kube.apply([*self._secrets(), *_services(), self._stateful_set(variables)], namespace=self.namespace)
+        self.becomes_ready()
+        if self.tokens:
+            self.ctl("user", "add", f"root:{PASSWORD}")
+            self.ctl("auth", "enable")
+        return self
+
+    def becomes_ready(self) -> None:
+        """Wait until as many Pods are ready as the StatefulSet asks for."""
+
+        def check() -> None:
+            found = self.kube.get(Kind.STATEFUL_SET, self.namespace, NAME)
+            assert found["status"]["observedGeneration"] == found["metadata"]["generation"]
+            assert found["status"].get("readyReplicas", 0) == found["spec"]["replicas"], found["status"]
+
+        eventually(check)
+
+    def service(self) -> Endpoint:
+        """Return how applications connect. The certificates of both sides have the name of this Service."""
+        address = self.kube.get(Kind.SERVICE, self.namespace, APPLICATIONS)["spec"]["clusterIP"]
+        tls = None
+        if self.peers == "Mutual":
+            files = self._files()
+            tls = Tls(files["ca.crt"], files["tls.crt"], files["tls.key"], APPLICATIONS)
+        return Endpoint(NAME, f"{address}:2379", tls)
+
+    def etcdctl(self, folder: Path) -> list[str]:
+        """Return the command line of an etcdctl on this machine that connects like an application."""
+        at = self.service()
+        line = [str(binaries.ensure("etcdctl")), "--dial-timeout=20s", "--command-timeout=20s"]
+        line += [f"--user=root:{PASSWORD}"] if self.tokens else []
+        if at.tls is None:
+            return [*line, f"--endpoints=http://{at.address}"]
+        for name, content in self._files().items():
+            (folder / name).write_bytes(content)
+        line += [f"--cert={folder}/tls.crt", f"--key={folder}/tls.key", "--insecure-skip-tls-verify"]
+        return [*line, f"--endpoints=https://{at.address}"]
+
+    def ctl(self, *arguments: str) -> str:
+        """Run etcdctl in the first old member, and return its output."""
+        line = ["etcdctl", *([f"--user=root:{PASSWORD}"] if self.tokens else [])]
+        if self.peers == "Mutual":
+            line += [f"--cacert={_FILES}/ca.crt", f"--cert={_FILES}/tls.crt", f"--key={_FILES}/tls.key"]
+            line += ["--endpoints=https://127.0.0.1:2379"]
+        return self.kube.kubectl(f"--namespace={self.namespace}", "exec", f"{NAME}-0", "--", *line, *arguments)
+
+    def manifest(self) -> Json:
+        """Return what `kubectl etcd adopt` prints, with small volumes, and create the Secrets that it names."""
+        found: Json = yaml.safe_load(self._adopt().stdout)
+        self._adopt("--create-secrets", *(["--peer-ca=shop-ca"] if self.peers == "Mutual" else []))
+        found["spec"]["storage"]["whenDeleted"] = "Delete"
+        if self.peers == "Mutual":
+            found["spec"]["tls"] |= {"clientCASecretName": "shop-ca", "extraNames": [APPLICATIONS]}
+        return found
+
+    def apply(self, manifest: Json) -> EtcdCluster:
+        """Create the EtcdCluster."""
+        self.kube.apply(manifest, namespace=self.namespace)
+        return EtcdCluster(self.kube, self.namespace, manifest["metadata"]["name"])
+
+    def follow_advice(self, cluster: EtcdCluster, action: str) -> None:
+        """Wait until the status asks for `action`, and run the first command that `kubectl etcd why` prints."""
+        awaits(cluster, action)
+        why = self._run(["kubectl", "etcd", "why", cluster.name, f"--namespace={self.namespace}"], check=False).stdout
+        advice = why.partition("Adoption: ")[2].partition("$ ")[2].partition("\n")[0]
+        assert advice, why
+        self._run(shlex.split(advice))
+
+    def move_applications(self, cluster: EtcdCluster) -> None:
+        """Let the applications' Service select the new members. Open connections stay."""
+        selector = self.kube.get(Kind.SERVICE, self.namespace, cluster.name)["spec"]["selector"]
+        self.kube.patch(Kind.SERVICE, self.namespace, APPLICATIONS, {"spec": {"selector": {"app": None, **selector}}})
+
+    def finish(self, cluster: EtcdCluster) -> None:
+        """Finish the adoption, and stop each old member when the status asks for it."""
+        self.follow_advice(cluster, "Finish")
+        for left in (3, 2, 1):
+
+            def are_listed(left: int = left) -> None:
+                members = cluster.status()["adoption"]["members"]
+                assert sum(each["state"] != "Removed" for each in members) == left, members
+
+            eventually(are_listed)
+            self.follow_advice(cluster, "StopMember")
+        awaits(cluster, "RemoveField")
+
+    def clean_up(self) -> None:
+        """Remove the members of a deleted EtcdCluster, and the consent."""
+        self._adopt("--clean-up", "--yes")
+
+    def _adopt(self, *flags: str) -> subprocess.CompletedProcess[str]:
+        return self._run(["kubectl", "etcd", "adopt", f"statefulset/{NAME}", f"--namespace={self.namespace}", *flags])
+
+    def _run(self, command: list[str], *, check: bool = True) -> subprocess.CompletedProcess[str]:
+        environment = Plugin(self.kube.kubeconfig).environment()
+        environment["PATH"] += f":{binaries.ensure('etcdctl').parent}"
+        done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=TIMEOUT, check=False)
+        assert not (check and done.returncode), f"{shlex.join(command)}:\n{done.stdout}{done.stderr}"
+        return done
+
+    def _files(self) -> dict[str, bytes]:
+        return decoded(self.kube.get(Kind.SECRET, self.namespace, NAME))
+
+    def _secrets(self) -> list[Json]:
+        now = datetime.now(UTC)
+        ca = pki.new_ca("shop", fresh=pki.fresh(), now=now)
+        names = [f"*.{NAME}.{self.namespace}.svc", f"*.{NAME}.{self.namespace}.svc.cluster.local"]
+        names += [APPLICATIONS, "127.0.0.1"]
+        member = pki.issue(ca, pki.Profile.PEER, common_name="root", names=names, fresh=pki.fresh(), now=now)
+        files = {"ca.crt": ca.certificate, "tls.crt": member.certificate, "tls.key": member.key}
+        files |= {"jwt.key": foreign("jwt", use_rsa=True).key, "password": PASSWORD.encode()}
+        return [
+            secret(NAME, {key: value.decode() for key, value in files.items()}),
+            secret("shop-ca", {"tls.crt": ca.certificate.decode(), "tls.key": ca.key.decode()}),
+        ]
+
+    def _variables(self) -> dict[str, str]:
+        peer, client = ("http" if plain else "https" for plain in (self.peers == "Disabled", self.peers != "Mutual"))
+        domain = f"{NAME}.{self.namespace}.svc.cluster.local"
+        found = {
+            "NAME": "$(POD_NAME)",
+            "DATA_DIR": "/data/etcd",
+            "LISTEN_PEER_URLS": f"{peer}://0.0.0.0:2380",
+            "INITIAL_ADVERTISE_PEER_URLS": f"{peer}://$(POD_NAME).{domain}:2380",
+            "LISTEN_CLIENT_URLS": f"{client}://0.0.0.0:2379",
+            "ADVERTISE_CLIENT_URLS": f"{client}://$(POD_NAME).{domain}:2379",
+            "LISTEN_METRICS_URLS": "http://0.0.0.0:2381",
+            "INITIAL_CLUSTER": ",".join(f"{NAME}-{n}={peer}://{NAME}-{n}.{domain}:2380" for n in range(3)),
+            "AUTO_COMPACTION_RETENTION": "1h",
+            "QUOTA_BACKEND_BYTES": str(256 * 2**20),
+            "BCRYPT_COST": "4",
+        }
+        if self.peers == "Auto":
+            found["PEER_AUTO_TLS"] = "true"
+        for port in ("", "PEER_") if self.peers == "Mutual" else ():
+            files = {"TRUSTED_CA_FILE": "ca.crt", "CERT_FILE": "tls.crt", "KEY_FILE": "tls.key"}
+            found |= {f"{port}{key}": f"{_FILES}/{file}" for key, file in files.items()}
+            found[f"{port}CLIENT_CERT_AUTH"] = "true"
+        if self.tokens == "jwt":
+            found["AUTH_TOKEN"] = f"jwt,priv-key={_FILES}/jwt.key,sign-method=RS256,ttl=10m"
+        return found
+
+    def _stateful_set(self, variables: dict[str, str]) -> Json:
+        environment: list[Json] = [{"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}]
+        environment += [{"name": f"ETCD_{key}", "value": it} for key, it in (self._variables() | variables).items()]
+        if self.tokens:
+            password = {"secretKeyRef": {"name": NAME, "key": "password"}}
+            environment.append({"name": "ETCD_ROOT_PASSWORD", "valueFrom": password})
+        container = {
+            "name": "etcd",
+            "image": f"{REPOSITORY}:v{self.version}",
+            "command": ["/usr/local/bin/etcd"],
+            "env": environment,
+            "resources": SMALL,
+            "readinessProbe": {"httpGet": {"path": "/readyz", "port": 2381}, "periodSeconds": 1},
+            "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
+            "volumeMounts": [{"name": "data", "mountPath": "/data"}, {"name": "files", "mountPath": _FILES}],
+        }
+        user = {"runAsNonRoot": True, "runAsUser": 1001, "fsGroup": 1001, "seccompProfile": {"type": "RuntimeDefault"}}
+        pod = {
+            "containers": [container],
+            "enableServiceLinks": False,
+            "securityContext": user,
+            "volumes": [{"name": "files", "secret": {"secretName": NAME}}],
+        }
+        claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        spec = {
+            "replicas": 3,
+            "serviceName": NAME,
+            "podManagementPolicy": "Parallel",
+            "selector": {"matchLabels": {"app": NAME}},
+            "template": {"metadata": {"labels": {"app": NAME}}, "spec": pod},
+            "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
+        }
+        return {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": NAME}, "spec": spec}
+
+
+def _services() -> list[Json]:
+    ports = [{"name": "client", "port": 2379}, {"name": "peer", "port": 2380}]
+    specs: dict[str, Json] = {
+        NAME: {"clusterIP": "None", "publishNotReadyAddresses": True, "ports": ports},
+        APPLICATIONS: {"ports": ports[:1]},
+    }
+    return [
+        {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name}, "spec": {"selector": {"app": NAME}, **spec}}
+        for name, spec in specs.items()
+    ]
+
+
+def decoded(body: Json) -> dict[str, bytes]:
+    """Return the content of a Secret."""
+    return {key: b64decode(value) for key, value in body["data"].items()}
+
+
+def awaits(cluster: EtcdCluster, action: str) -> None:
+    """Wait until `action` is the user's next step in the adoption."""
+
+    def check() -> None:
+        status = cluster.status()
+        assert status["adoption"].get("next", {}).get("action") == action, (status["adoption"], status["plan"])
+
+    eventually(check, every=0.1)
