@@ -10,6 +10,7 @@ from e2e.support.clusters import VERSION
 from e2e.support.guarantees import wait_for_writes
 from e2e.support.invariants import all_members_have_the_same_data
 from e2e.support.kube import Kind
+from e2e.support.plugin import Plugin
 from e2e.support.restores import EtcdRestore
 from e2e.support.sources import NAME, Source, awaits
 from e2e.support.store import Store
@@ -93,9 +94,18 @@ def test_a_cancelled_adoption_leaves_the_source_as_it_was(kube, namespace, tmp_p
     with _in_use(source, tmp_path) as application:
         before = _listed(application), _objects(source)
         shop = _holding(source)
+        _recovers_a_lost_status(shop)
         shop.change(bootstrap={"adopt": {"stage": "Cancel"}})
         awaits(shop, "Delete")
         assert (_listed(application), _objects(source)) == before
+
+
+def _recovers_a_lost_status(shop):
+    removal = '--patch=[{"op":"remove","path":"/status"}]'
+    shop.kube.kubectl(f"-n={shop.namespace}", "patch", "etcd/shop", "--subresource=status", "--type=json", removal)
+    shop.becomes_blocked("StatusLost")
+    assert f"{NAME}-2" in Plugin(shop.kube.kubeconfig, shop.namespace).text("recover", "shop", "--yes")
+    awaits(shop, "Finish")
 
 
 def test_the_source_survives_the_deletion_of_the_etcd_cluster_and_the_plugin_removes_its_members(

@@ -19,7 +19,7 @@ from e2e.support.plugin import TIMEOUT, Plugin
 from e2e.support.store import secret
 from e2e.support.waiting import eventually
 from etcd_operator import pki
-from etcd_operator.etcd.client import Endpoint, Tls
+from etcd_operator.etcd.client import Endpoint, Login, Tls
 
 NAME, PASSWORD = "shop-etcd", "not-a-secret"
 APPLICATIONS = "shop-etcd-client"
@@ -68,7 +68,7 @@ class Source:
         if self.peers == "Mutual":
             files = self._files()
             tls = Tls(files["ca.crt"], files["tls.crt"], files["tls.key"], APPLICATIONS)
-        return Endpoint(NAME, f"{address}:2379", tls)
+        return Endpoint(NAME, f"{address}:2379", tls, login=Login("root", PASSWORD) if self.tokens else None)
 
     def etcdctl(self, folder: Path) -> list[str]:
         """Return the command line of an etcdctl on this machine that connects like an application."""

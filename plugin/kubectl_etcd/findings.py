@@ -86,7 +86,7 @@ def _seen_now(health: Health) -> Iterator[Finding]:
     if _should_serve(health) and health.has_quorum is False:
         yield _known(
             "NoQuorum",
-            f"The cluster has lost its quorum: {health.healthy} of {len(health.voters)} voters are healthy.",
+            f"The cluster has lost its quorum: {health.healthy} of {health.size} voters are healthy.",
             urgent=True,
         )
     if health.phase == "Unknown":
@@ -106,7 +106,9 @@ def _seen_now(health: Health) -> Iterator[Finding]:
 
 
 def _should_serve(health: Health) -> bool:
-    return bool(health.cluster["spec"]["replicas"]) and health.phase in {"Running", "Degraded", "NoQuorum", "Paused"}
+    is_adopting = health.phase == "Adopting" and bool(health.old_voters)
+    serves = is_adopting or health.phase in {"Running", "Degraded", "NoQuorum", "Paused"}
+    return bool(health.cluster["spec"]["replicas"]) and serves
 
 
 def _of_members(health: Health) -> Iterator[Finding]:

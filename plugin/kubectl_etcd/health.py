@@ -71,32 +71,43 @@ class Health(NamedTuple):
         return [member for member in self.members if member.voter]
 
     @property
+    def old_voters(self) -> list[Json]:
+        """The old members of an adoption that etcd still lists, as the operator has last seen them."""
+        return [each for each in self.status.get("adoption", {}).get("members", ()) if each["state"] != "Removed"]
+
+    @property
+    def size(self) -> int:
+        """The number of voters, including old ones."""
+        return len(self.voters) + len(self.old_voters)
+
+    @property
     def healthy(self) -> int:
-        """The number of healthy voters."""
-        return sum(member.healthy for member in self.voters)
+        """The number of healthy voters, including old ones."""
+        return sum(each.healthy for each in self.voters) + sum(each["state"] == "Healthy" for each in self.old_voters)
 
     @property
     def has_quorum(self) -> bool | None:
         """Whether there is a quorum; None if nothing current says so."""
         if any(answer.reads for answer in self.answers):
             return True
-        if sum(not member.stopped for member in self.voters) < quorum(len(self.voters)):
+        if self.size - sum(member.stopped for member in self.voters) < quorum(self.size):
             return False
         if self.answers:
             return None if any(answer.has_leader for answer in self.answers) else False
         reported = {"True": True, "False": False}.get(clusters.condition(self.cluster, "HasQuorum").get("status", ""))
-        contradicted = reported and self.healthy < quorum(len(self.voters))
+        contradicted = reported and self.healthy < quorum(self.size)
         return None if self.operator.running is False or contradicted else reported
 
     @property
     def may_fail(self) -> int | None:
         """How many more voters may fail; None without a known quorum."""
-        return max(self.healthy - quorum(len(self.voters)), 0) if self.has_quorum else None
+        return max(self.healthy - quorum(self.size), 0) if self.has_quorum else None
 
     @property
     def leader(self) -> str | None:
         """The leader's name. None if two claim it, as when a leader that hung wakes up."""
         claims = [member.name for member in self.members if member.leader and member.healthy]
+        claims = claims or [each["name"] for each in self.old_voters if each.get("leader")]
         return claims[0] if len(claims) == 1 else None
 
     @property
@@ -129,7 +140,7 @@ class Health(NamedTuple):
             return "Unknown" if self.has_quorum is None else "NoQuorum"
         degraded = clusters.condition(self.cluster, "Degraded")
         refuted = bool(self.answers) and degraded.get("reason") in _VISIBLE_HERE
-        troubled = self.healthy < len(self.voters) or self.alarms or (degraded.get("status") == "True" and not refuted)
+        troubled = self.healthy < self.size or self.alarms or (degraded.get("status") == "True" and not refuted)
         return "Degraded" if troubled else "Running"
 
     @property

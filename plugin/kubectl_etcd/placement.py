@@ -39,7 +39,7 @@ def losses(health: Health) -> dict[str, Loss | None]:
 
 
 def _worst(health: Health, places: list[str]) -> Loss | None:
-    if not health.has_quorum or not places or not all(places):
+    if not health.has_quorum or health.old_voters or not places or not all(places):
         return None
     place, stops = Counter(sorted(places)).most_common(1)[0]
     left = len(places) - stops

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.versions import running_version
+from etcd_operator.record.adoption import OldMember
 from etcd_operator.record.tls import stage_of_pods, stage_status
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, RECOVERING
@@ -22,6 +23,7 @@ from etcd_operator.resources.secret import INITIAL_CLUSTER
 from etcd_operator.resources.settings import APPLIED_SETTINGS, tls_of
 from kubectl_etcd import clusters, etcdctl, orphans, probe, restore
 from kubectl_etcd import health as healths
+from kubectl_etcd.adopt import lost_status
 from kubectl_etcd.clusters import label, name_of, namespace_of
 from kubectl_etcd.errors import ForbiddenError, PluginError
 from kubectl_etcd.follow import Progress, follow
@@ -30,6 +32,7 @@ from kubectl_etcd.restore_sources import Source
 from kubectl_etcd.terminal import BOLD, GOOD, Styled, say, table
 
 if TYPE_CHECKING:
+    from etcd_operator.api.cluster import TLS
     from kubectl_etcd.health import Health
     from kubectl_etcd.kube import Json, Kube
     from kubectl_etcd.orphans import Objects
@@ -42,13 +45,14 @@ _SELECTORS_SETTLE = 1.0
 
 
 class Members(NamedTuple):
-    """What the status needs. `serve` is whether a quorum has confirmed it."""
+    """What the status needs. `serve` is whether a quorum has confirmed it, which then also names `others` that vote."""
 
     cluster_id: str
     voters: list[str]
     learners: list[str]
     version: str
     serve: bool
+    others: list[OldMember] | None = None
 
 
 class Wanted(NamedTuple):
@@ -80,16 +84,17 @@ def run(kube: Kube, health: Health, wanted: Wanted, *, yes: bool, dry_run: bool,
             f"the status has cluster ID {health.status['clusterID']}, but the members have {members.cluster_id}. "
             "Run `kubectl etcd runbook StatusLost`"
         )
+    adoption = lost_status.recovered(cluster, [*_modes(objects).values()], len(members.voters), members.others)
     source = _source(health, objects, members, wanted) if objects.old and not members.serve else None
     memo = {"uid": objects.old, "paused": begun.get("paused", cluster["spec"].get("paused", False))}
-    stages = _stages(kube, objects, members, memo)
-    _describe(health, objects, members, source)
+    stages = _stages(kube, objects, members, memo, adoption)
+    _describe(health, objects, members, source, adoption)
     for change in (change for stage in stages for change in stage):  # a missing permission is reported first
         kube.patch(*change, dry_run=True)
     if dry_run:
         say("Dry run: nothing was changed.")
         return
-    if source and not yes:
+    if (source or adoption) and not yes:
         restore.confirm(health.name)
     request = _apply(kube, health, stages, memo, source)
     if request is not None:
@@ -143,7 +148,10 @@ def _listed(answer: Json, objects: Objects, version: str) -> Members:
     named = {each["peerURLs"][0].partition("://")[2].partition(".")[0]: each for each in answer["members"]}
     learners = sorted(name for name in known & named.keys() if named[name].get("isLearner"))
     voters = sorted(known & named.keys() - {*learners})
-    return Members(hex_id(answer["header"]["cluster_id"]), voters, learners, version, serve=True)
+    ours = {named[name]["ID"] for name in (*voters, *learners)}
+    rest = sorted((each for each in answer["members"] if each["ID"] not in ours), key=lambda each: each.get("name", ""))
+    others = [OldMember(each["ID"], each["name"]) for each in rest if each.get("name") and not each.get("isLearner")]
+    return Members(hex_id(answer["header"]["cluster_id"]), voters, learners, version, serve=True, others=others)
 
 
 def _without_quorum(health: Health, objects: Objects) -> Members:
@@ -180,14 +188,14 @@ def _source(health: Health, objects: Objects, members: Members, wanted: Wanted) 
     )
 
 
-def _stages(kube: Kube, objects: Objects, members: Members, memo: Json) -> list[list[Change]]:
+def _stages(kube: Kube, objects: Objects, members: Members, memo: Json, adoption: Json | None) -> list[list[Change]]:
     cluster = objects.cluster
     saved = cluster.get("status", {}).get("membership", {})
     record: Json = {"voters": members.voters, "joining": members.learners or None}
     record |= {"targetVersion": saved.get("targetVersion", members.version)}
     record |= {"replaces": [objects.old], "recovered": True} if objects.old else {}
     pause = {"metadata": {"annotations": {RECOVERING: json.dumps(memo)}}, "spec": {"paused": True}}
-    status = {"status": {"clusterID": members.cluster_id, "membership": record, **_tls(objects)}}
+    status = {"status": {"clusterID": members.cluster_id, "membership": record, "adoption": adoption, **_tls(objects)}}
     return [
         [Change("etcdclusters", cluster, pause), *orphans.wider_selectors(objects)],
         [Change("etcdclusters/status", cluster, status)],
@@ -195,19 +203,21 @@ def _stages(kube: Kube, objects: Objects, members: Members, memo: Json) -> list[
     ]
 
 
+def _modes(objects: Objects) -> dict[str, TLS]:
+    """Return the TLS modes with which each member's Pod was built."""
+    notes = {name: pod["metadata"].get("annotations", {}) for name, pod in objects.of_members("pods").items()}
+    return {name: tls for name, each in notes.items() if (tls := tls_of(each.get(APPLIED_SETTINGS, "")))}
+
+
 def _tls(objects: Objects) -> Json:
     """Return the TLS stage of the Pods. The operator has saved the spec's if it couldn't see them."""
-    notes = {name: pod["metadata"].get("annotations", {}) for name, pod in objects.of_members("pods").items()}
-    stage = stage_of_pods(
-        {name: tls for name, each in notes.items() if (tls := tls_of(each.get(APPLIED_SETTINGS, "")))}
-    )
-    saved = objects.cluster.get("status", {})
+    stage, saved = stage_of_pods(_modes(objects)), objects.cluster.get("status", {})
     if stage is None or ("tls" in saved and not objects.old):
         return {}
     return {"tls": dict.fromkeys(saved.get("tls", ())) | stage_status(stage)}
 
 
-def _describe(health: Health, objects: Objects, members: Members, source: Source | None) -> None:
+def _describe(health: Health, objects: Objects, members: Members, source: Source | None, adoption: Json | None) -> None:
     if members.serve:
         effect = "none: the members have a quorum and keep running"
     elif source:
@@ -219,6 +229,7 @@ def _describe(health: Health, objects: Objects, members: Members, source: Source
     rows = (
         ("Cluster", f"{members.cluster_id}, etcd {members.version}"),
         ("Members", ", ".join((*members.voters, *(f"{name} (learner)" for name in members.learners)))),
+        *([("Old members", ", ".join(each["name"] for each in adoption["source"]))] if adoption else []),
         ("Objects", f"{count}, which get the EtcdCluster's new UID" if objects.old else f"{count}, no change of owner"),
         ("Outage", effect),
         ("Data loss", source.lost if source else "nothing"),
@@ -259,6 +270,6 @@ def _restore(kube: Kube, health: Health, source: Source) -> Json:
 def _progress(cluster: Json) -> Progress:
     status = cluster.get("status", {})
     is_current = status.get("observedGeneration") == cluster["metadata"]["generation"]
-    is_done = is_current and status["phase"] in {"Running", "Degraded", "Hibernated"}
+    is_done = is_current and status["phase"] in {"Running", "Adopting", "Degraded", "Hibernated"}
     phase = status["phase"] if is_current else "Paused"
     return Progress(1 if is_done else 0.5, phase, f"{phase}: {status.get('plan', {}).get('message', '')}")

@@ -114,7 +114,7 @@ def summary(health: Health) -> Json:
         "phase": health.phase,
         "source": "members" if health.answers else "status",
         "hasQuorum": health.has_quorum,
-        "voters": len(health.voters),
+        "voters": health.size,
         "healthy": health.healthy,
         "mayFail": health.may_fail,
         **{f"{kind}Loss": loss and loss.document() for kind, loss in placement.losses(health).items()},
@@ -171,15 +171,15 @@ def _plan(plan: Json | None) -> str:
 
 
 def _quorum(health: Health) -> Part:
-    if not health.voters:
+    if not health.size:
         return "no members yet"
     if health.phase == "Hibernated":
         return "none: spec.replicas is 0"
-    numbers = f"{health.healthy} of {count(len(health.voters), 'voter')} healthy"
+    numbers = f"{health.healthy} of {count(health.size, 'voter')} healthy"
     if health.has_quorum is None:
         return Styled("unknown", WARN)
     if not health.has_quorum:
-        return Styled(f"none: {numbers}, {quorum(len(health.voters))} needed", BAD)
+        return Styled(f"none: {numbers}, {quorum(health.size)} needed", BAD)
     return (
         f"{numbers}, can tolerate {count(health.may_fail, 'failure')}"
         if health.may_fail
@@ -238,7 +238,7 @@ def _cluster_row(health: Health, now: datetime) -> tuple[Part, ...]:
         clusters.namespace_of(health.cluster),
         health.name,
         _phase(health),
-        f"{'?' if health.phase == 'Unknown' else health.healthy}/{len(health.voters)}",
+        f"{'?' if health.phase == 'Unknown' else health.healthy}/{health.size}",
         placement.may_fail(health),
         Styled(f"{version} (known defect)", WARN) if known_defects(health) else version,
         f"{age(tested['time'], now)} ago" if tested else "-",

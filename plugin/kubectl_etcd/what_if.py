@@ -62,7 +62,7 @@ def of_nodes(
 
 def _without_voters(health: Health, here: list[str]) -> Prediction | None:
     """Return the prediction if there are no voters to count: they are unknown, or none is among `here`."""
-    if health.has_quorum is None:
+    if health.has_quorum is None or health.old_voters:
         return _unknown(health)
     if unlisted := sorted(set(here) - {member.name for member in health.members}):
         steps = [f"The status doesn't list {', '.join(unlisted)}, so it is unknown whether a voter would be affected."]
@@ -122,7 +122,7 @@ def _dry_run(kube: Kube, file: str) -> list[Json]:
 def _of_spec(kube: Kube, health: Health, new: Json) -> Prediction:
     from kubectl_etcd import observed, what_if_spec
 
-    if health.has_quorum is None:
+    if health.has_quorum is None or health.old_voters:
         return _unknown(health)
     found = what_if_spec.predict(observed.read(kube, health), health.cluster, new)
     if found.outcome is Outcome.APPLIES and health.operator.running is False:
@@ -132,9 +132,10 @@ def _of_spec(kube: Kube, health: Health, new: Json) -> Prediction:
 
 
 def _unknown(health: Health) -> Prediction:
-    return Prediction(
-        health.cluster, Outcome.UNKNOWN, ["There is no current information on whether the cluster has a quorum."], {}
-    )
+    why = "There is no current information on whether the cluster has a quorum."
+    if health.old_voters:
+        why = "The old members of an adoption still vote, and this command can't predict what happens to them."
+    return Prediction(health.cluster, Outcome.UNKNOWN, [why], {})
 
 
 def show(predictions: list[Prediction], output: str | None) -> int:

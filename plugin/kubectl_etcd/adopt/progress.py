@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 from typing import TYPE_CHECKING
 
@@ -25,7 +26,7 @@ def show(kube: Kube, health: Health) -> None:
         )
         table(rows, header=("OLD MEMBER", "ID", "STATE"))
         say()
-    if step := adoption.get("next"):
+    if (step := adoption.get("next")) and health.operator.running is not False:  # old advice may cost the quorum
         say(Styled(f"Adoption: {adoption.get('phase', 'Checking')}.", BOLD), f" {step['message']}")
         for command in commands(kube, health, step):
             say("  $ ", Styled(command, BOLD))
@@ -57,8 +58,9 @@ def commands(kube: Kube, health: Health, step: Json) -> list[str]:
             )
         ]
     if step["action"] == "StopMember" and source.startswith("statefulset/"):
-        running = sum(each["state"] in {"Healthy", "Unhealthy"} for each in health.status["adoption"]["members"])
-        return [shlex.join(("kubectl", "scale", source, *where, f"--replicas={max(running - 1, 0)}"))]
+        # The operator asks for the highest ordinal that etcd lists, so this stops no other member.
+        ordinal = re.fullmatch(rf"{re.escape(source.partition('/')[2])}-(\d+)", step["member"])
+        return [shlex.join(("kubectl", "scale", source, *where, f"--replicas={ordinal[1]}"))] if ordinal else []
     if step["action"] == "StopMember" and source:
         return [shlex.join(("kubectl", "delete", "pod", step["member"], *where))]
     return []

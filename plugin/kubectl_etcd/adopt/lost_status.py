@@ -1,0 +1,43 @@
+"""Rebuilds `status.adoption` for `recover`, from the spec, the Pods and etcd's member list."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_operator.api.adoption import AdoptionPhase
+from etcd_operator.record.adoption import Adoption, Tokens, adoption_fields, read_adoption
+from kubectl_etcd.errors import PluginError
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_operator.api.cluster import TLS
+    from etcd_operator.record.adoption import OldMember
+    from kubectl_etcd.kube import Json
+
+
+def recovered(cluster: Json, pods: Sequence[TLS], voters: int, others: Sequence[OldMember] | None) -> Json | None:
+    """Return the field; None if no old member is left. Raises PluginError if the phase can't be determined.
+
+    `pods` are the modes of our members' Pods, and `others` the voters that aren't ours, or None without a quorum.
+    """
+    spec, saved = cluster["spec"], cluster.get("status", {}).get("adoption", {})
+    if read_adoption(saved) is not None:
+        return dict(saved)
+    # Only after the last old member has left is a Pod built that isn't a guest.
+    if "adopt" not in spec.get("bootstrap", {}) or others == [] or not all(each.guest for each in pods):
+        return None
+    if others is None:
+        raise PluginError(
+            "the spec has bootstrap.adopt and no quorum responds, so old members may still vote. Start them again. If "
+            "the adoption was complete, create the EtcdCluster again without bootstrap.adopt and tls.peer"
+        )
+    if voters >= len(others) and spec["bootstrap"]["adopt"].get("stage") != "Finish":
+        raise PluginError(
+            "the old members alone are not a quorum, so the adoption can only be finished. Set bootstrap.adopt.stage "
+            "to Finish, and try again"
+        )
+    auth = spec.get("auth", {})
+    tokens = Tokens.UNUSED if not auth.get("enabled") else Tokens.JWT if "tokenKeySecretName" in auth else Tokens.SIMPLE
+    phase = AdoptionPhase.JOINING if voters < len(others) else AdoptionPhase.DRAINING
+    return adoption_fields(Adoption(phase, tuple(others), tokens))

@@ -1,0 +1,64 @@
+"""The plugin counts the old members of an adoption, gives only safe advice, and rebuilds a lost record."""
+
+import pytest
+
+from etcd_operator.api.cluster import TLS, ClientTLS, PeerTLS
+from etcd_operator.record.adoption import OldMember
+from etcd_operator.resources.ownership import ADOPTED_FROM
+from kubectl_etcd import placement
+from kubectl_etcd.adopt import lost_status, progress
+from kubectl_etcd.errors import PluginError
+from tests.unit.plugin.recorded import DOWN, UP, FakeKube, a_health, objects
+
+OLD = [OldMember(number + 1, f"old-{number}") for number in range(3)]
+GUEST, OWN = (TLS(ClientTLS.MUTUAL, PeerTLS.AUTO, guest=guest) for guest in (True, False))
+
+
+def _draining(*states, stop="old-2"):
+    found = objects()
+    members = [{"name": old.name, "id": str(old.id), "state": state} for old, state in zip(OLD, states, strict=True)]
+    step = {"action": "StopMember", "member": stop, "message": "Stop it"}
+    found["EtcdCluster"]["status"]["adoption"] = {"phase": "Draining", "members": members, "next": step}
+    found["EtcdCluster"]["metadata"]["annotations"] = {ADOPTED_FROM: "shop/statefulset/old"}
+    return found
+
+
+def test_old_members_count_toward_the_quorum_and_their_nodes_are_unknown():
+    health = a_health(_draining("Healthy", "Stopped", "Removed"))
+    assert (health.size, health.healthy, health.may_fail) == (5, 4, 1)
+    assert placement.losses(health) == {"node": None, "zone": None}
+
+
+@pytest.mark.parametrize(
+    ("stop", "operator", "advice"), [("old-2", UP, ["--replicas=2"]), ("another-2", UP, []), ("old-2", DOWN, [])]
+)
+def test_the_advice_stops_only_the_member_that_the_operator_asks_for(capsys, stop, operator, advice):
+    progress.show(FakeKube(), a_health(_draining("Removed", "Healthy", "Healthy", stop=stop), operator=operator))
+    assert [word for word in capsys.readouterr().out.split() if word.startswith("--replicas")] == advice
+
+
+def _cluster(stage="Hold"):
+    return {"spec": {"bootstrap": {"adopt": {"stage": stage}}, "auth": {"enabled": True}}}
+
+
+@pytest.mark.parametrize(
+    ("stage", "voters", "old", "phase"),
+    [("Hold", 2, OLD, "Joining"), ("Finish", 2, OLD, "Joining"), ("Finish", 2, OLD[:2], "Draining")],
+)
+def test_a_lost_adoption_continues_before_the_commit_while_the_old_members_are_a_quorum(stage, voters, old, phase):
+    found = lost_status.recovered(_cluster(stage), [GUEST], voters, old)
+    assert (found["phase"], found["tokens"], len(found["source"])) == (phase, "Simple", len(old))
+
+
+@pytest.mark.parametrize(("pods", "others"), [([GUEST], []), ([GUEST, OWN], OLD), ([OWN], None)])
+def test_no_adoption_is_recorded_once_the_old_members_have_left(pods, others):
+    assert lost_status.recovered(_cluster(), pods, 3, others) is None
+
+
+@pytest.mark.parametrize(
+    ("pods", "others", "words"),
+    [([GUEST], None, "may still vote"), ([], None, "may still vote"), ([GUEST], OLD[:2], "only be finished")],
+)
+def test_recover_refuses_if_the_phase_is_in_doubt(pods, others, words):
+    with pytest.raises(PluginError, match=words):
+        lost_status.recovered(_cluster(), pods, 2, others)
