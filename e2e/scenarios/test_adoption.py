@@ -115,6 +115,8 @@ def test_the_source_survives_the_deletion_of_the_etcd_cluster_and_the_plugin_rem
     with _in_use(source, tmp_path) as application:
         before = _listed(application)
         shop = _holding(source)
+        with pytest.raises(AssertionError, match="has the source's consent"):
+            source.clean_up("--name=another")
         shop.delete()
         shop.becomes_gone()
         source.clean_up()

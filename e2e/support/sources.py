@@ -130,9 +130,9 @@ class Source:
             self.follow_advice(cluster, "StopMember")
         awaits(cluster, "RemoveField")
 
-    def clean_up(self) -> None:
+    def clean_up(self, *flags: str) -> None:
         """Remove the members of a deleted EtcdCluster, and the consent."""
-        self._adopt("--clean-up", "--yes")
+        self._adopt("--clean-up", "--yes", *flags)
 
     def _adopt(self, *flags: str) -> subprocess.CompletedProcess[str]:
         return self._run(["kubectl", "etcd", "adopt", f"statefulset/{NAME}", f"--namespace={self.namespace}", *flags])

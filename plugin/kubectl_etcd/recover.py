@@ -130,16 +130,30 @@ def _ask_members(kube: Kube, health: Health, objects: Objects) -> Members | None
         if refusal := next((each for each in answers.values() if isinstance(each, ForbiddenError)), None):
             raise refusal
         said = {name: each for name, each in answers.items() if isinstance(each, probe.Answer)}
-        if serving := next((name for name, each in said.items() if each.reads), None):
-            line = [*etcdctl.command(kube, health, serving, local=False), "member", "list", "--write-out=json"]
+        if serving := [name for name, each in said.items() if each.reads]:
             version = min(running_version(each.version) for each in said.values())
-            return _listed(json.loads(etcdctl.output(line)), objects, str(version))
+            return _listed(_member_list(kube, health, serving), objects, str(version))
         if time.monotonic() > ends:
             break
         if not attempt:
             say(f"Waiting up to {_QUORUM_WITHIN}s for the members to form a quorum.", err=True)
         time.sleep(1)
     return None
+
+
+def _member_list(kube: Kube, health: Health, serving: list[str]) -> Json:
+    """Return the list from the first member that isn't a learner."""
+    for name in serving:
+        try:
+            line = [*etcdctl.command(kube, health, name, local=False), "member", "list", "--write-out=json"]
+            return dict(json.loads(etcdctl.output(line)))
+        except PluginError as error:
+            if "learner" not in str(error):
+                raise
+    raise PluginError(
+        f"only the learner {serving[0]} responds, and it can't list the members. If it has joined the source of an "
+        "adoption, delete this EtcdCluster, run `kubectl etcd adopt SOURCE --clean-up`, and start again"
+    )
 
 
 def _listed(answer: Json, objects: Objects, version: str) -> Members:
@@ -229,7 +243,7 @@ def _describe(health: Health, objects: Objects, members: Members, source: Source
     rows = (
         ("Cluster", f"{members.cluster_id}, etcd {members.version}"),
         ("Members", ", ".join((*members.voters, *(f"{name} (learner)" for name in members.learners)))),
-        *([("Old members", ", ".join(each["name"] for each in adoption["source"]))] if adoption else []),
+        *lost_status.rows(adoption),
         ("Objects", f"{count}, which get the EtcdCluster's new UID" if objects.old else f"{count}, no change of owner"),
         ("Outage", effect),
         ("Data loss", source.lost if source else "nothing"),

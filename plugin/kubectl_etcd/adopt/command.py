@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import base64
 import shlex
 from functools import partial
 from http import HTTPStatus
 from typing import TYPE_CHECKING, NamedTuple
 
-from etcd_operator.api.adoption import CONSENT_KEY
+from etcd_operator.api.adoption import ADOPT_FOR, CONSENT_KEY
 from etcd_operator.resources.names import SUFFIX_ALPHABET, SUFFIX_LENGTH
 from etcd_operator.resources.ownership import CLUSTER
 from kubectl_etcd import restore
@@ -16,8 +17,8 @@ from kubectl_etcd.adopt import source as sources
 from kubectl_etcd.adopt import workload as workloads
 from kubectl_etcd.adopt.hazards import NEIGHBORS, hazards
 from kubectl_etcd.adopt.manifest import Adoption, manifest
-from kubectl_etcd.clusters import name_of
-from kubectl_etcd.errors import ApiError, NotFoundError, PluginError
+from kubectl_etcd.clusters import name_of, namespace_of
+from kubectl_etcd.errors import ApiError, ForbiddenError, NotFoundError, PluginError
 from kubectl_etcd.kube import attempt
 from kubectl_etcd.terminal import BAD, BOLD, WARN, Styled, document, say
 
@@ -108,6 +109,7 @@ def consent(inspected: Inspected) -> None:
         raise PluginError(
             f"the source is cluster {adoption.source.cluster_id}, but {adoption.name} adopts {wanted or 'none'}"
         )
+    _require_no_other_adoption(inspected, cluster["metadata"]["uid"])
     inspected.client.run("put", CONSENT_KEY, cluster["metadata"]["uid"])
     say(f"The members of {adoption.name} may now join {adoption.workload}. To follow them, run:")
     say("  $ ", Styled(f"kubectl etcd status {adoption.name} -n {adoption.namespace} --watch", BOLD))
@@ -122,6 +124,7 @@ def clean_up(inspected: Inspected, *, yes: bool) -> None:
         )
     if pods := kube.list("pods", adoption.namespace, labels=f"{CLUSTER}={adoption.name}"):
         raise PluginError(f"Pod {name_of(pods[0])} still exists. Wait until Kubernetes has deleted it")
+    _require_no_other_adoption(inspected, "")
     left = [each for each in adoption.source.members if _is_ours(adoption, each["peerURLs"][0])]
     for each in left:
         say(f"Remove member {each['ID']:x} at {each['peerURLs'][0]} from {adoption.workload}", err=True)
@@ -131,6 +134,26 @@ def clean_up(inspected: Inspected, *, yes: bool) -> None:
         inspected.client.run("member", "remove", f"{each['ID']:x}")
     inspected.client.run("del", CONSENT_KEY)
     say(f"{adoption.workload} has no members of {adoption.name}, and no consent key.")
+    copied = f"kubectl delete secrets -n {adoption.namespace} -l {ADOPT_FOR}={adoption.name}"
+    say("To delete the copies of its credentials, run ", Styled(copied, BOLD))
+
+
+def _require_no_other_adoption(inspected: Inspected, own: str) -> None:
+    """Raise PluginError if the source has given its consent to another EtcdCluster that still exists."""
+    kube, adoption = inspected.kube, inspected.adoption
+    stored = inspected.client.run("get", CONSENT_KEY).get("kvs", ())
+    if not (others := {base64.b64decode(each.get("value", "")).decode(errors="replace") for each in stored} - {own}):
+        return
+    try:
+        found = kube.list("etcdclusters", None)
+    except ForbiddenError:
+        found = kube.list("etcdclusters", adoption.namespace)
+    for each in found:
+        if each["metadata"]["uid"] in others:
+            raise PluginError(
+                f"EtcdCluster {name_of(each)} in namespace {namespace_of(each)} has the source's consent, so nothing "
+                "was changed. Cancel that adoption, and delete that EtcdCluster first"
+            )
 
 
 def _cluster(inspected: Inspected) -> Json | None:

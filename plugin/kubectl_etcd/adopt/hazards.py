@@ -81,6 +81,9 @@ def _settings(adoption: Adoption) -> Iterator[Hazard]:
     if allowed := [name for name in settings if name.startswith("peer-cert-allowed-")]:
         problem = f"With --{allowed[0]}, the old members reject the new members' certificates."
         yield Hazard("PeerAllowList", problem, "Remove the flag from the source first.", blocks=True)
+    if "peer-crl-file" in workload.settings:
+        problem = "The new members have no revocation list, so they accept peer certificates that you have revoked."
+        yield Hazard("PeerRevocations", problem, "Replace the peer CA first, or migrate with a snapshot.", blocks=True)
     if (jwt := adoption.jwt) is not None and jwt.get("sign-method", "")[:2] not in {"RS", "PS", "ES"}:
         problem = f"The operator doesn't support JWTs with the method {jwt.get('sign-method')}."
         yield Hazard("TokenMethod", problem, "Change the source to RS256, or migrate with a snapshot.", blocks=True)
@@ -125,10 +128,23 @@ def _clients(adoption: Adoption) -> Iterator[Hazard]:
     yield Hazard("Clients", problem, f"While the cluster holds, point them to {address}.")
     if client_port(adoption.workload)[0] == "https":
         remedy = f"Give applications the Secret {adoption.name}-client, or set tls.clientCASecretName to the old CA."
+        if _rejects_some_certificates(adoption):
+            remedy = (
+                f"Give applications the Secret {adoption.name}-client. Don't reuse the old CA: the new members would "
+                "accept all its certificates, and take their names as users, which the source doesn't."
+            )
         yield Hazard("ClientCA", "The new members have another CA.", remedy)
     elif adoption.source.has_auth:
         problem = "With tls.allowPlaintext, etcd's HTTP gateway lets anonymous clients grant leases and list members."
         yield Hazard("Gateway", problem, 'Without HTTP clients, set enable-grpc-gateway: "false" in etcd.extraArgs.')
+
+
+def _rejects_some_certificates(adoption: Adoption) -> bool:
+    workload = adoption.workload
+    asks_for_passwords = adoption.source.has_auth and not workload.is_on("client-cert-auth")
+    return asks_for_passwords or any(
+        each.startswith(("client-crl", "client-cert-allowed")) for each in workload.settings
+    )
 
 
 def _neighbors(adoption: Adoption, neighbors: Mapping[str, list[Json]]) -> Iterator[Hazard]:

@@ -30,7 +30,8 @@ def recovered(cluster: Json, pods: Sequence[TLS], voters: int, others: Sequence[
     if others is None:
         raise PluginError(
             "the spec has bootstrap.adopt and no quorum responds, so old members may still vote. Start them again. If "
-            "the adoption was complete, create the EtcdCluster again without bootstrap.adopt and tls.peer"
+            "the adoption was complete, delete the EtcdCluster with --cascade=orphan, which keeps its volumes. Create "
+            "it again without bootstrap.adopt and tls.peer, and repeat this command"
         )
     if voters >= len(others) and spec["bootstrap"]["adopt"].get("stage") != "Finish":
         raise PluginError(
@@ -41,3 +42,16 @@ def recovered(cluster: Json, pods: Sequence[TLS], voters: int, others: Sequence[
     tokens = Tokens.UNUSED if not auth.get("enabled") else Tokens.JWT if "tokenKeySecretName" in auth else Tokens.SIMPLE
     phase = AdoptionPhase.JOINING if voters < len(others) else AdoptionPhase.DRAINING
     return adoption_fields(Adoption(phase, tuple(others), tokens))
+
+
+def rows(adoption: Json | None) -> list[tuple[str, str]]:
+    """Return what the user has to confirm."""
+    if adoption is None:
+        return []
+    tokens = {
+        Tokens.UNUSED: "none: authentication is disabled",
+        Tokens.SIMPLE: "simple ones, as the spec says. Don't continue if an old member has --auth-token=jwt",
+        Tokens.JWT: "JWTs with the key in auth.tokenKeySecretName",
+    }
+    names = ", ".join(each["name"] for each in adoption["source"])
+    return [("Old members", names), ("Their tokens", tokens[adoption["tokens"]])]

@@ -72,7 +72,7 @@ def manifest(adoption: Adoption) -> Json:
     """Return the EtcdCluster."""
     workload, source = adoption.workload, adoption.source
     etcd = _etcd(adoption)
-    adopt = {"endpoints": _endpoints(adoption), "clusterID": source.cluster_id}
+    adopt = {"endpoints": endpoints(adoption), "clusterID": source.cluster_id}
     adopt |= {"credentialsSecretName": adoption.secret("source")} if adoption.credentials else {}
     adopt |= {"peerTLS": adoption.peer_tls, "stage": "Hold"}
     adopt |= {"peerSecretName": adoption.secret("source-peer")} if adoption.peer_tls == "Mutual" else {}
@@ -137,7 +137,7 @@ def _auth(adoption: Adoption) -> Json:
     }
 
 
-def _endpoints(adoption: Adoption) -> list[str]:
+def endpoints(adoption: Adoption) -> list[str]:
     """Return an address of each member alone. One that several members advertise is a Service."""
     members, (scheme, port) = adoption.source.members, client_port(adoption.workload)
     every = [url for each in members for url in each.get("clientURLs", ())]

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator import pki
 from etcd_operator.api.adoption import ADOPT_FOR
+from kubectl_etcd.adopt.manifest import endpoints
 from kubectl_etcd.adopt.workload import content, secret_data
 from kubectl_etcd.clusters import name_of
 from kubectl_etcd.errors import PluginError
@@ -18,7 +19,8 @@ if TYPE_CHECKING:
 
 def secrets(kube: Kube, adoption: Adoption, credentials: dict[str, bytes], peer_ca: str | None) -> list[Json]:
     """Return the Secrets. `peer_ca` names one with the key of the source's peer CA. Raises PluginError."""
-    found = {"source": credentials} if credentials else {}
+    # The operator sends the credentials only to the addresses that their Secret names.
+    found = {"source": credentials | {"endpoints": ",".join(endpoints(adoption)).encode()}} if credentials else {}
     if (jwt := adoption.jwt) is not None:
         key = content(kube, adoption.workload, adoption.workload.secret_of(jwt.get("priv-key", "")))
         if key is None:

@@ -152,6 +152,7 @@ def test_the_certificate_for_dialing_has_no_names_and_the_key_of_the_ca_is_not_c
         ("UnknownSettings", True, {"command": ["etcd", "--quota-backend-bytes=$(QUOTA)"]}),
         ("UnknownSettings", True, {"command": ["etcd", "--config-file", "/etc/etcd.yml"]}),
         ("PeerAllowList", True, {"command": ["etcd", "--peer-cert-allowed-cn=etcd"]}),
+        ("PeerRevocations", True, {"command": ["etcd", "--peer-crl-file=/crl"]}),
         ("TokenMethod", True, {"variables": {"ETCD_AUTH_TOKEN": "jwt,sign-method=HS256"}}),
         ("ServerOnlyTLS", True, {"command": ["etcd", "--listen-client-urls=https://0.0.0.0:2379"], "has_auth": True}),
         ("Alarm", True, {"errors": ["alarm:NOSPACE"]}),
@@ -180,3 +181,10 @@ def test_a_hazard_of_the_source_is_named(name, blocks, how):
 def test_a_hazard_of_another_object_is_named(resource, called, spec, expected):
     neighbor = {"metadata": {"name": called}, "spec": spec}
     assert found(adoption(), **{resource: [neighbor]}).keys() - found(adoption()).keys() == expected
+
+
+@pytest.mark.parametrize(("flags", "is_advised"), [((), True), (("--client-crl-file=/crl",), False)])
+def test_the_old_ca_is_advised_only_if_the_source_accepts_all_its_certificates(flags, is_advised):
+    _, built, _ = adoption(command=["etcd", "--listen-client-urls=https://0.0.0.0:2379", *flags])
+    (hazard,) = (each for each in hazards(built, dict.fromkeys(NEIGHBORS, ())) if each.name == "ClientCA")
+    assert ("clientCASecretName" in hazard.remedy) is is_advised
