@@ -26,6 +26,9 @@ if TYPE_CHECKING:
     from kubectl_etcd.kube import Json, Kube
 
 _FILES = {"cacert": "ca.crt", "cert": "tls.crt", "key": "tls.key"}
+_OPTIONS = ("--write-out=json", "--dial-timeout=20s", "--command-timeout=20s")
+"""etcdctl allows two seconds for the connection and the login, which a port-forward alone can take."""
+
 _KEYS = ("username", "password", *_FILES.values())
 
 
@@ -118,7 +121,7 @@ class Client:
     def run(self, *arguments: str) -> Any:
         """Run a command, and return its JSON. Raises PluginError."""
         try:
-            return json.loads(etcdctl.output([*self._line, *arguments, "--write-out=json"], self._environment))
+            return json.loads(etcdctl.output([*self._line, *arguments, *_OPTIONS], self._environment))
         except PluginError as error:
             if not re.search("user name|authentication failed|permission denied|certificate", str(error)):
                 raise
