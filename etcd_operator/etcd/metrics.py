@@ -21,9 +21,7 @@ if TYPE_CHECKING:
 MAX_PAGE = 8 * 2**20
 """Bytes. etcd's page has about 200 KiB, or 1 MiB with `--metrics=extensive`."""
 
-_SAMPLE = re.compile(
-    r'^(etcd_\w+)(?:\{(?:Local="\w+",)?(?:To|Remote)="([0-9a-f]{1,16})"\})? ([-+.e0-9]+)$', re.MULTILINE
-)
+_SAMPLE = re.compile(r'^(etcd_\w+)(?:\{(?:To|From)="([0-9a-f]{1,16})"\})? ([-+.e0-9]+)$', re.MULTILINE)
 
 
 async def read_metrics(at: Endpoint, names: Collection[str], *, within: float) -> Samples:

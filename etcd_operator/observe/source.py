@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from datetime import datetime
 
-    from etcd_operator.etcd.client import EtcdClient
+    from etcd_operator.etcd.client import EtcdClient, Samples
     from etcd_operator.kube.port import Kube
     from etcd_operator.observation import Cluster, Etcd, Observation
     from etcd_operator.observe.source_secrets import Credentials
@@ -40,8 +40,13 @@ FRESH = timedelta(seconds=30)
 """How long the settings of the source count as unchanged. Asking for them costs entries in its log."""
 
 QUOTA = "etcd_server_quota_backend_bytes"
-ACTIVE_PEERS = "etcd_network_active_peers"
 PROBES, PROBED_SECONDS = (f"etcd_network_peer_round_trip_time_seconds_{part}" for part in ("count", "sum"))
+
+RECEIVED = "etcd_network_peer_received_bytes_total"
+"""It shows whether a peer runs. `etcd_network_active_peers` can stay at 1 after the peer has stopped."""
+
+QUIET_FOR = timedelta(seconds=2)
+"""A running member answers each heartbeat of the leader, by default ten times per second."""
 
 FAILED_PROBES = 4
 """etcd takes a sample every five seconds while a peer doesn't answer. The first ones are from before its start."""
@@ -64,11 +69,22 @@ class _Answer:
     is_kubernetes: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class _Traffic:
+    """What our leader had received at one time. `senders` are the peers that had sent something since the last time."""
+
+    at: datetime
+    leader: str
+    received: Samples
+    senders: frozenset[int] | None = None
+
+
 @dataclass(slots=True)
 class SourceReader:
     """Reads the source of one cluster. It remembers which endpoints had no connection, and the source's settings."""
 
     _unreachable: frozenset[str] = frozenset()
+    _traffic: _Traffic | None = None
     _auth: tuple[datetime, str, bool] | None = None
     _inspected: tuple[datetime, object, Mapping[str, Inspection | Unknown]] | None = field(default=None, repr=False)
 
@@ -93,7 +109,7 @@ class SourceReader:
         observed = replace(observed, etcd=_with_old_members(observed, source, endpoints))
         dials, connected, has_auth = await asyncio.gather(
             _dials(etcd, observed, {url: endpoints[url] for url in source.views}, source),
-            _connected(etcd, observed),
+            self._connected(etcd, observed),
             self._has_auth(etcd, observed),
         )
         return replace(observed, source=replace(source, dials=dials, connected=connected, has_auth=has_auth))
@@ -126,6 +142,26 @@ class SourceReader:
         found = dict(zip(endpoints, asked, strict=True))
         self._inspected = None if any(isinstance(each, Unknown) for each in asked) else (observed.at, given, found)
         return found
+
+    async def _connected(self, etcd: EtcdClient, observed: Observation) -> frozenset[int] | None:
+        """Return the peers from which our leader hears. It is asked only while a voter doesn't answer the operator."""
+        leader, last, self._traffic = _leader_to_ask(observed), self._traffic, None
+        if leader is None:
+            return None
+        if last is not None and last.leader == leader and timedelta() <= observed.at - last.at < QUIET_FOR:
+            self._traffic = last
+            return last.senders
+        try:
+            received = await etcd.metrics(observed.etcd.endpoints[leader], (RECEIVED,), within=DEADLINE)
+        except EtcdError:
+            return None
+        senders = None
+        if last is not None and last.leader == leader and observed.at > last.at:
+            # A leader with a quorum hears from some peer.
+            grown = (peer for (_, peer), total in received.items() if total != last.received.get((RECEIVED, peer)))
+            senders = frozenset(filter(None, grown)) or None  # etcd counts its own keep-alives under the ID 0
+        self._traffic = _Traffic(observed.at, leader, received, senders)
+        return senders
 
     async def _has_auth(self, etcd: EtcdClient, observed: Observation) -> bool | None:
         """Return whether authentication is enabled. The commit gets an answer of its own reconcile."""
@@ -284,18 +320,11 @@ async def _dials(
     return found
 
 
-async def _connected(etcd: EtcdClient, observed: Observation) -> frozenset[int] | None:
-    """Return the peers of our leader. It is asked only while a voter doesn't answer the operator."""
+def _leader_to_ask(observed: Observation) -> str | None:
     adoption, seen = observed.cluster.record.adoption, observed.etcd
     if adoption is None or adoption.phase is not AdoptionPhase.DRAINING or isinstance(seen.members, Unknown):
         return None
     healthy = [name for name, view in seen.views.items() if view.healthy]
-    leader = next((name for name in healthy if name in observed.pods and seen.leads(name)), None)
-    if leader is None or len(healthy) >= sum(not entry.is_learner for entry in seen.members.members):
+    if len(healthy) >= sum(not entry.is_learner for entry in seen.members.members):
         return None
-    try:
-        samples = await etcd.metrics(seen.endpoints[leader], (ACTIVE_PEERS,), within=DEADLINE)
-    except EtcdError:
-        return None
-    # A leader with a quorum has a peer. Without one, the metric is missing.
-    return frozenset(peer for (_, peer), value in samples.items() if value > 0) or None
+    return next((name for name in healthy if name in observed.pods and seen.leads(name)), None)

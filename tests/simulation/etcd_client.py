@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.etcd.auth import AuthStatus
 from etcd_operator.etcd.client import KeyspaceHash, Member, MemberList, Read, Status
 from etcd_operator.etcd.errors import UnreachableError
-from etcd_operator.observe.source import ACTIVE_PEERS, FAILED_PROBES, PROBED_SECONDS, PROBES, QUOTA
+from etcd_operator.observe.source import FAILED_PROBES, PROBED_SECONDS, PROBES, QUOTA, RECEIVED
 from tests.simulation.auth_store import AuthCall, common_name, store_in
 from tests.simulation.changes import Add, Change, Compact, Disarm, Downgrade, MoveLeader, Promote, Remove, Update
 from tests.simulation.dial import dial, dial_voter, rejection_error, timeout_error, where
@@ -198,7 +198,7 @@ class SimEtcdClient:
         samples = {(QUOTA, 0): process.quota}
         for peer in etcd.peers(process):
             is_dialed = can_dial(etcd, process, peer) and not (process.is_old and etcd.source.one_way)
-            values = {ACTIVE_PEERS: 1, PROBES: FAILED_PROBES, PROBED_SECONDS: 0.001 * is_dialed}
+            values = {RECEIVED: etcd.server.now.timestamp(), PROBES: FAILED_PROBES, PROBED_SECONDS: 0.001 * is_dialed}
             samples |= {(name, peer.data.member_id): value for name, value in values.items()}
         return {key: value for key, value in samples.items() if key[0] in names}
 

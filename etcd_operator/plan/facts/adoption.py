@@ -136,7 +136,7 @@ def may_admit_clients(state: ClusterState) -> bool:
 
 
 def is_stopped(observed: Observation, old: OldMember) -> bool:
-    """Return whether an old member neither answers the operator nor is connected to our leader."""
+    """Return whether an old member neither answers the operator nor sends anything to our leader."""
     view, connected = observed.etcd.views.get(old.name), observed.source.connected
     answers = view is not None and not isinstance(view.status, Unknown)
     return not answers and connected is not None and old.id not in connected

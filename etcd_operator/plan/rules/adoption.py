@@ -248,8 +248,8 @@ def _awaited(state: ClusterState, membership: Membership) -> Plan:
     if facts.is_cancelled(state):
         return wait(state, Action.CANCEL_ADOPTION, "waiting for the new members to leave")
     if silent := sorted(membership.source.keys() - membership.others_healthy.keys()):
-        why = f"{', '.join(silent)} doesn't answer the operator, and is removed once a new member leads and has no "
-        return wait(state, Action.ADOPT, f"{why}connection to it")
+        why = f"{', '.join(silent)} doesn't answer the operator, and is removed once a new member leads and hears "
+        return wait(state, Action.ADOPT, f"{why}nothing from it")
     for name in membership.learners:
         if name not in membership.reads_ok or facts.awaits_restart(state, name):
             return wait(state, Action.ADOPT, f"waiting for learner {name} to catch up with the leader", soon=True)

@@ -9,7 +9,7 @@ from e2e.support.certificates import foreign
 from etcd_operator.etcd import auth
 from etcd_operator.etcd.client import Endpoint, Login
 from etcd_operator.etcd.errors import Refusal, UnreachableError
-from etcd_operator.observe.source import ACTIVE_PEERS, PROBED_SECONDS, PROBES, QUOTA
+from etcd_operator.observe.source import PROBED_SECONDS, PROBES, QUIET_FOR, QUOTA, RECEIVED
 from etcd_operator.pki.tokens import is_jwt, is_signed_with
 from tests.integration.etcd_servers import add_member, failed, healthy, leader_of, refused, until
 
@@ -78,12 +78,21 @@ async def test_metrics_show_whom_a_member_has_dialed_and_who_has_stopped(client,
     absent = (await add_member(client, leader.endpoint(), lab.server(version, "absent").peer_url, learner=True)).id
 
     async def shows(holds):
-        assert holds(await client.metrics(leader.endpoint(), (PROBES, PROBED_SECONDS, ACTIVE_PEERS), within=WITHIN))
+        assert holds(await client.metrics(leader.endpoint(), (PROBES, PROBED_SECONDS), within=WITHIN))
 
-    await until(lambda: shows(lambda found: found[PROBED_SECONDS, peer] > 0 and found[ACTIVE_PEERS, peer] == 1))
+    await until(lambda: shows(lambda found: found[PROBED_SECONDS, peer] > 0))
     await until(lambda: shows(lambda found: found[PROBES, absent] > 0 and found[PROBED_SECONDS, absent] == 0))
+
+    async def senders_are(count):
+        before = await client.metrics(leader.endpoint(), (RECEIVED,), within=WITHIN)
+        await asyncio.sleep(QUIET_FOR.total_seconds())
+        after = await client.metrics(leader.endpoint(), (RECEIVED,), within=WITHIN)
+        senders = {each for (_, each), total in after.items() if each and total != before[RECEIVED, each]}
+        assert (len(senders), peer in senders) == (count, count == 2)
+
+    await senders_are(2)
     follower.freeze()  # as if its node had lost its power: no connection is closed
-    await until(lambda: shows(lambda found: found[ACTIVE_PEERS, peer] == 0))
+    await until(lambda: senders_are(1))
 
 
 async def test_a_name_that_does_not_resolve_is_unreachable_each_time(client):
