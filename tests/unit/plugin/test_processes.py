@@ -55,7 +55,7 @@ def test_a_port_that_needs_no_certificate_gets_a_warning(capsys, monkeypatch):
     found = objects()
     found["EtcdCluster"]["spec"]["tls"]["client"] = "Disabled"
     monkeypatch.setattr(etcdctl.shutil, "which", str)
-    monkeypatch.setattr(etcdctl, "_forward", lambda *_: 1)
+    monkeypatch.setattr(etcdctl, "forward", lambda *_: 1)
     etcdctl.command(FakeKube(), a_health(found, without_pods=(FIRST,)), FIRST, local=True)
     assert "all users of this machine" in capsys.readouterr().err
 
@@ -80,7 +80,7 @@ def test_variables_of_etcdctl_do_not_conflict_with_the_flags(monkeypatch):
     found = objects()
     found["EtcdCluster"]["spec"]["tls"]["client"] = "Disabled"
     monkeypatch.setattr(etcdctl.shutil, "which", str)
-    monkeypatch.setattr(etcdctl, "_forward", lambda *_: 1)
+    monkeypatch.setattr(etcdctl, "forward", lambda *_: 1)
     monkeypatch.setenv("ETCDCTL_ENDPOINTS", "https://localhost:2379")
     etcdctl.command(FakeKube(), a_health(found, without_pods=(FIRST,)), FIRST, local=True)
     assert etcdctl.output(["sh", "-c", 'echo "${ETCDCTL_ENDPOINTS-unset}"']) == b"unset\n"
