@@ -165,10 +165,10 @@ def frames_of(content: bytes) -> Iterator[tuple[bytes, int, bytes]]:
         yield kind, time, content[start:position]
 
 
-def by_revision(events: Iterable[rpc_pb2.Event]) -> list[tuple[int, list[rpc_pb2.Event]]]:
+def by_revision(events: Sequence[rpc_pb2.Event]) -> list[tuple[int, list[rpc_pb2.Event]]]:
     """Group the events of a response. etcd never splits a revision between two responses."""
     groups: list[tuple[int, list[rpc_pb2.Event]]] = []
-    for event in events:
+    for event in events[:]:  # iterating over the repeated field itself is slower
         revision = event.kv.mod_revision
         if groups and groups[-1][0] == revision:
             groups[-1][1].append(event)
