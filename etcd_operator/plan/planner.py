@@ -70,6 +70,7 @@ from etcd_operator.plan.blockers import blockers
 from etcd_operator.plan.check import checked, combined
 from etcd_operator.plan.disruptions import disruptions
 from etcd_operator.plan.facts.ca_rotation import secrets_are_current
+from etcd_operator.plan.facts.member_certificates import stage_texts
 from etcd_operator.plan.facts.rollback import with_rollback
 from etcd_operator.plan.facts.stream import awaiting_flush
 from etcd_operator.plan.in_place.phases import restore_in_place
@@ -130,7 +131,8 @@ def _update_hibernated_cas(state: ClusterState) -> Plan | None:
     """Members must start with the current CAs: with expired ones, the operator couldn't restart them one by one."""
     if state.observed.pods or not state.record.accepts_clients:
         return None
-    return (None if secrets_are_current(state) else write_secrets(state)) or update_cas(state)
+    is_current = secrets_are_current(state) and not any(stage_texts(state, name) for name in state.record.voters)
+    return (None if is_current else write_secrets(state)) or update_cas(state)
 
 
 def update_cas(state: ClusterState) -> Plan | None:

@@ -33,8 +33,7 @@ def with_waiting_requests(state: ClusterState, plan: Plan) -> Plan:
         for what, needed in (*_of_cas(state), *(() if state.record.is_fenced else _of_members(state)))
         if (emergency := hold(state, *needed))
     )
-    # The modes of an adoption are no request: they change when it ends.
-    if moves(state) and not state.record.is_guest and (reason := held_by(state)):
+    if moves(state) and (reason := held_by(state)):
         waiting += (Blocker(CHANGE_MODES, BlockReason.ON_HOLD, reason.value),)
     if waiting and plan.action is Action.STABLE:
         plan = replace(plan, action=Action.BLOCKED, message=waiting[0].message)

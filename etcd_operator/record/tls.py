@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
@@ -11,7 +13,7 @@ from etcd_operator.api.cluster import ClientTLS, PeerTLS, TLSStage, tls_mode
 from etcd_operator.api.times import timestamp
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
     from etcd_operator.api.cluster import TLS, ClusterSpec, Json
 
@@ -42,6 +44,21 @@ def stage_status(stage: TLSStage) -> Json:
         "since": stage.since and timestamp(stage.since),
     }
     return {name: value for name, value in fields.items() if value}
+
+
+def stage_note(spec: ClusterSpec) -> str | None:
+    """Return the copy of the stage for members' Secrets; None if the spec says the same, or for an adoption."""
+    stage = replace(spec.tls_stage, since=None)
+    is_needless = stage == TLSStage.of(spec.requested_tls) or spec.bootstrap.adopt is not None
+    return None if is_needless else json.dumps(stage_status(stage), sort_keys=True)
+
+
+def noted_stage(notes: Iterable[bytes]) -> TLSStage | None:
+    """Return the stage in the first of these copies that can be read; None if there is none."""
+    for note in notes:
+        with suppress(ValueError, KeyError, TypeError):
+            return read_stage({"tls": json.loads(note)})
+    return None
 
 
 def _written(mode: str) -> str:

@@ -37,6 +37,9 @@ BOTH_CAS = "both-cas.crt"
 TOKEN_KEY = "token.key"  # noqa: S105 - the name of a key in a Secret
 """The private key with which members sign tokens."""
 
+TLS_STAGE = "tls-stage"
+"""In a member's Secret: a copy of `status.tls`, while that differs from the spec. The status may get lost."""
+
 SERVER_NAME = "server-name"
 """In the operator's Secret: the name to verify if all members may serve the same certificate."""
 

@@ -76,7 +76,7 @@ def build(observed: Observation, plan: Plan, *, blocked: tuple[Blocker, ...], me
         "adoption": adoption_status(observed, plan),
         "leader": leader,
         "endpoints": cluster_endpoint(identity, cluster.spec.announced_tls),
-        "tls": tls_status(cluster.spec, plan),
+        "tls": tls_status(observed, plan),
         "clientService": identity.client_service,
         "clientSecret": identity.client_secret,
         "whenDeleted": _when_deleted(observed),

@@ -48,6 +48,7 @@ ALL = (
         "plan/facts/copied_keys.py",
         ("TLS: the token key is copied once", "_kept(state, holders, (keys.TOKEN_KEY,)) or first", "first"),
     ),
+    *mutations("plan/tls.py", ("TLS: a lost stage isn't taken from the request", "noted_stage(notes) or ", "")),
     *mutations("plan/rules/preconditions.py", ("TLS: members keep their JWTs", " or lost_token_settings(state)", "")),
     *mutations(
         "observe/users.py",

@@ -56,7 +56,8 @@ def has_its_modes(world):
         require(world, ("peer.key" in keys, "server.key" in keys) == (peers, encrypts), f"{one.member} has {keys}")
     client = secret_data(world.server, NAMESPACE, f"{NAME}-client")
     found = (client["endpoints"].startswith(b"https"), "ca.crt" in client, "tls.key" in client)
-    require(world, found == (encrypts, encrypts, verifies), f"the client Secret has {sorted(client)}")
+    keeps = tls["client"] == "Server" and "tls.key" in client
+    require(world, found == (encrypts, encrypts, verifies or keeps), f"the client Secret has {sorted(client)}")
     require(world, world.status["endpoints"].encode() == client["endpoints"], "the status has other endpoints")
 
 
@@ -198,6 +199,11 @@ INTERRUPTED = (
     _scenario(
         "the stage is lost from the status",
         *(_changed(), PLAIN, _first(BOTH), events.wipe_status("tls", when=_on_https(2))),
+    ),
+    _scenario(
+        "the stage is lost in hibernation, after the spec has changed",
+        *(_changed(), PLAIN, _first({}, replicas=0), _set(BOTH), events.wipe_status("tls", when=triggers.settled)),
+        _set({}, replicas=3),
     ),
     _scenario(
         "a rotation waits for the change, and TLS comes back with the rotated CAs",

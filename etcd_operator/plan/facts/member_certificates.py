@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.certificates import is_dns_name
 from etcd_operator.api.cluster import ClientTLS
 from etcd_operator.plan.facts.copied_keys import WITH_SOURCE_CA
+from etcd_operator.record.tls import stage_note
 from etcd_operator.resources.ca import ca_names, cas_of
 from etcd_operator.resources.names import member_host, server_names
-from etcd_operator.resources.secret import BOTH_CAS, SERVER_NAME, SOURCE_FILES
+from etcd_operator.resources.secret import BOTH_CAS, SERVER_NAME, SOURCE_FILES, TLS_STAGE
 from etcd_operator.resources.settings import built_with
 from etcd_operator.resources.trust import CLIENT, PEER, generation_key, marker, trust_of_pod
 
@@ -57,6 +58,13 @@ def served_cas(state: ClusterState) -> dict[str, str]:
     return {
         role: name for role, name in ca_names(state.observed).items() if role in in_force or name in state.cas.usable
     }
+
+
+def stage_texts(state: ClusterState, member: str) -> dict[str, str | None]:
+    """Return the change of the copy of the stage in the member's Secret; nothing if it is current."""
+    secret, note = state.observed.secrets.get(member), stage_note(state.spec)
+    found = None if secret is None else secret.data.get(TLS_STAGE)
+    return {} if found == (note and note.encode()) else {TLS_STAGE: note}
 
 
 def unused_keys(state: ClusterState, member: str) -> dict[str, None]:

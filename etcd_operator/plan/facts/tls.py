@@ -48,7 +48,8 @@ def moves(state: ClusterState) -> list[TLSStage | Obstacle]:
     cluster = state.observed.cluster
     if not (cluster.reported.has_tls and state.record.accepts_clients and cluster.spec.replicas):
         return []
-    found = (_of_peers(state), _of_clients(state))
+    # While the cluster is shared, its peer transport is as it should be.
+    found = (None if state.record.is_guest else _of_peers(state), _of_clients(state))
     return [each if isinstance(each, Obstacle) else _with_files(state, each) for each in found if each is not None]
 
 

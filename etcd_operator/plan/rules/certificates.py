@@ -18,6 +18,7 @@ from etcd_operator.plan.facts.member_certificates import (
     names_of,
     operator_texts,
     served_cas,
+    stage_texts,
     unused_keys,
 )
 from etcd_operator.plan.facts.minimum_revision import minimum_revision_texts
@@ -97,7 +98,7 @@ def _wanted(state: ClusterState) -> Iterator[SecretContent]:
     own = _client(state, identity.operator_secret, labels, state.spec.tls_stage.of_operator, OPERATOR_USER, texts)
     if own.bundles or any(texts.values()) or own.name in state.observed.secrets:
         yield own
-    yield _client(state, identity.client_secret, labels, announced.client, identity.client_secret, endpoints)
+    yield _client(state, identity.client_secret, labels, _for_applications(state), identity.client_secret, endpoints)
     for member in state.record.all_members:
         if member in state.observed.secrets or (_may_know(state, member) and _has_copies(state, member)):
             yield _member(state, member)
@@ -107,6 +108,13 @@ def _wanted(state: ClusterState) -> Iterator[SecretContent]:
         common_name = login.username if login and not login.password else ""
         marks, of_user = user_labels(identity, name), {**endpoints, **credentials.texts()}
         yield replace(_client(state, secret_of(name), marks, announced.client, common_name, of_user), user=user.meta)
+
+
+def _for_applications(state: ClusterState) -> ClientTLS:
+    """Return the mode of the client Secret. With `Server`, it keeps a certificate that applications may load."""
+    mode, found = state.spec.announced_tls.client, state.observed.secrets.get(state.identity.client_secret)
+    has_certificate = found is not None and keys.CERTIFICATE in found.data
+    return ClientTLS.MUTUAL if mode is ClientTLS.SERVER and has_certificate else mode
 
 
 def _client(
@@ -160,7 +168,13 @@ def _member(state: ClusterState, member: str) -> SecretContent:
         bundles[keys.CLIENT_CA] = identity.client_ca_secret
     texts = {keys.INITIAL_CLUSTER: initial_cluster_value(state, member)} | minimum_revision_texts(state, member)
     of_cas = {**generation_texts(state, member), **member_copies(state, member), **unused_keys(state, member)}
-    return SecretContent(member, member_labels(identity, member), tuple(leaves), bundles, {**texts, **of_cas})
+    return SecretContent(
+        member,
+        member_labels(identity, member),
+        tuple(leaves),
+        bundles,
+        {**texts, **of_cas, **stage_texts(state, member)},
+    )
 
 
 def _write(state: ClusterState, wanted: SecretContent, able: set[str]) -> WriteSecret | None:

@@ -115,7 +115,8 @@ def _rejects_backup(cluster, blocker):
     if "acceptCorrupt" in blocker["message"]:
         return any("CORRUPT" in each for each in alarms)
     if "tls.client" in blocker["message"]:
-        return {world.status["tls"]["client"], world.status["tls"]["announced"]} != {"Mutual"}
+        stage = world.status.get("tls", {})
+        return {stage.get("client"), stage.get("announced")} != {"Mutual"}
     return parse_version(world.cluster["spec"]["version"]).minor != 6  # the version of the simulated backups
 
 

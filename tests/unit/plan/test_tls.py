@@ -6,17 +6,18 @@ import pytest
 
 from etcd_operator.api.certificates import REQUIRE_CERTIFICATES, ROTATE_CA
 from etcd_operator.api.cluster import TLS, ClientTLS, PeerTLS, TLSStage
-from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.api.conditions import Action, BlockReason, WarningReason
 from etcd_operator.etcd.auth import AuthStatus, AuthStore
 from etcd_operator.observation import SourceSecrets, Unknown
 from etcd_operator.observe.users import UsersReader
 from etcd_operator.plan.planner import with_choices
-from etcd_operator.record.tls import confirmation_id, first_stage, read_stage, stage_of_pods, stage_status
+from etcd_operator.record.tls import confirmation_id, first_stage, read_stage, stage_note, stage_of_pods, stage_status
 from etcd_operator.resources import secret as keys
 from etcd_operator.resources.flags import arguments
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from etcd_operator.resources.pod import Restart
+from etcd_operator.status.tls import tls_status, tls_warnings
 from tests.builders import (
     IDENTITY,
     JWT,
@@ -61,6 +62,9 @@ def in_stage(stage, *, pods=None, listed=None, **changes):
         seen = replace(seen, secrets={**own, IDENTITY.client_secret: seen.secrets[IDENTITY.client_secret]})
     seen = replace(seen, cluster=replace(seen.cluster, spec=spec, status={"tls": stage_status(stage)}), auth=NO_AUTH)
     for name in (A, B, C):
+        seen = having(
+            seen, with_data(seen.secrets[name], {keys.TLS_STAGE: (note := stage_note(spec)) and note.encode()})
+        )
         seen = having(seen, a_pod(name, spec=replace(spec, tls=spec.in_stage(pods or stage).tls_of(name)), voter=True))
     return listing(seen, *(a_member(name, tls=spec.in_stage(listed or stage).tls_of(name)) for name in (A, B, C)))
 
@@ -207,6 +211,9 @@ def test_a_rotation_and_a_change_wait_for_each_other():
     assert block_reasons(plan) == [BlockReason.ON_HOLD]
     seen = rotating(3)
     spec = a_spec(replicas=3, tls={"peer": "Off"}).in_stage(SECURE)
+    seen = having(
+        seen, *(with_data(seen.secrets[name], {keys.TLS_STAGE: stage_note(spec).encode()}) for name in (A, B, C))
+    )
     plan = decide(replace(seen, cluster=replace(seen.cluster, spec=spec, status={"tls": stage_status(SECURE)})))
     assert (plan.tls, block_reasons(plan)) == (None, [BlockReason.ON_HOLD])
 
@@ -233,10 +240,30 @@ def test_a_member_keeps_its_certificates_until_its_pod_has_none():
 
 
 def test_a_status_without_a_stage_gets_that_of_the_pods():
-    lost = with_status(with_spec(in_stage(prepared(B))), {})
+    lost = with_status(with_spec(without(in_stage(prepared(B)), Kind.SECRET)), {})
     assert with_choices(lost).cluster.spec.stage == prepared(B)
     mixed = {A: TLS(OFF, PeerTLS.OFF), B: TLS(MUTUAL, PeerTLS.OFF, allow_plaintext=True)}
     assert stage_of_pods(mixed) == TLSStage(PeerTLS.OFF, MUTUAL, OFF, plaintext=True)
+
+
+def test_without_pods_a_lost_stage_comes_from_the_secrets_and_not_from_the_request():
+    refused = without(in_stage(SECURE, tls={"client": "Server"}), Kind.POD)
+    lost = with_status(with_spec(refused, tls={"client": "Server"}), {})
+    assert with_choices(lost).cluster.spec.stage == SECURE
+    unseen = without(lost, Kind.SECRET)
+    assert tls_status(unseen, decide(unseen)) is None
+
+
+def test_applications_keep_their_certificate_when_members_stop_requiring_it():
+    stage = clients(SERVER, SERVER)
+    seen = having(in_stage(stage, tls={"client": "Server"}), in_stage(SECURE).secrets[IDENTITY.client_secret])
+    assert decide(seen).action is Action.STABLE
+
+
+def test_the_warning_about_plaintext_lasts_until_the_last_pod_has_restarted():
+    warning = WarningReason.PLAINTEXT_ALLOWED
+    assert "until all members" in tls_warnings(in_stage(SECURE, pods=replace(SECURE, plaintext=True)))[warning]
+    assert tls_warnings(in_stage(SECURE))[warning] is None
 
 
 def test_a_stage_is_read_as_it_was_saved():
