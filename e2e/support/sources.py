@@ -155,9 +155,10 @@ class Source:
         member = pki.issue(ca, pki.Profile.PEER, common_name="root", names=names, fresh=pki.fresh(), now=now)
         files = {"ca.crt": ca.certificate, "tls.crt": member.certificate, "tls.key": member.key}
         files |= {"jwt.key": foreign("jwt", use_rsa=True).key, "password": PASSWORD.encode()}
+        authority = {"tls.crt": ca.certificate.decode(), "tls.key": ca.key.decode()}
         return [
             secret(NAME, {key: value.decode() for key, value in files.items()}),
-            secret("shop-ca", {"tls.crt": ca.certificate.decode(), "tls.key": ca.key.decode()}),
+            secret("shop-ca", authority) | {"type": "kubernetes.io/tls"},
         ]
 
     def _variables(self) -> dict[str, str]:
