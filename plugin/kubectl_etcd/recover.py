@@ -16,10 +16,10 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.versions import running_version
 from etcd_operator.record.adoption import OldMember
-from etcd_operator.record.tls import stage_of_pods, stage_status
+from etcd_operator.record.tls import noted_stage, stage_of_pods, stage_status
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_ID, RECOVERING
-from etcd_operator.resources.secret import INITIAL_CLUSTER
+from etcd_operator.resources.secret import INITIAL_CLUSTER, TLS_STAGE
 from etcd_operator.resources.settings import APPLIED_SETTINGS, tls_of
 from kubectl_etcd import clusters, etcdctl, orphans, probe, restore
 from kubectl_etcd import health as healths
@@ -224,8 +224,10 @@ def _modes(objects: Objects) -> dict[str, TLS]:
 
 
 def _tls(objects: Objects) -> Json:
-    """Return the TLS stage of the Pods. The operator has saved the spec's if it couldn't see them."""
-    stage, saved = stage_of_pods(_modes(objects)), objects.cluster.get("status", {})
+    """Return the TLS stage in the members' Secrets or Pods. If the operator couldn't see them, it saved the spec's."""
+    data = (each.get("data", {}) for _, each in sorted(objects.of_members("secrets").items()))
+    noted = noted_stage(base64.b64decode(each[TLS_STAGE]) for each in data if TLS_STAGE in each)
+    stage, saved = noted or stage_of_pods(_modes(objects)), objects.cluster.get("status", {})
     if stage is None or ("tls" in saved and not objects.old):
         return {}
     return {"tls": dict.fromkeys(saved.get("tls", ())) | stage_status(stage)}
