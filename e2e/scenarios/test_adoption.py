@@ -101,8 +101,8 @@ def test_a_cancelled_adoption_leaves_the_source_as_it_was(kube, namespace, tmp_p
 
 
 def _recovers_a_lost_status(shop):
-    removal = '--patch=[{"op":"remove","path":"/status"}]'
-    shop.kube.kubectl(f"-n={shop.namespace}", "patch", "etcd/shop", "--subresource=status", "--type=json", removal)
+    removal = '--patch={"status":{"adoption":null,"membership":null}}'
+    shop.kube.kubectl(f"-n={shop.namespace}", "patch", "etcd/shop", "--subresource=status", "--type=merge", removal)
     shop.becomes_blocked("StatusLost")
     assert f"{NAME}-2" in Plugin(shop.kube.kubeconfig, shop.namespace).text("recover", "shop", "--yes")
     awaits(shop, "Finish")
