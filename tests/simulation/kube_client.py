@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.kube.errors import Refused, Unreachable
 from etcd_operator.resources.kinds import Kind
+from tests.simulation.permissions import require_permission
 from tests.simulation.services import endpoint_slices
 
 if TYPE_CHECKING:
@@ -85,12 +86,14 @@ class SimKube:
 
     async def get(self, kind: Kind, namespace: str | None, name: str) -> Json:
         """See `Kube.get`."""
+        require_permission("get", kind)
         return self._view(kind).get(kind, namespace or "", name)
 
     async def list(
         self, kind: Kind, namespace: str | None, *, labels: str = "", fields: str = "", limit: int | None = None
     ) -> list[Json]:
         """See `Kube.list`."""
+        require_permission("list", kind)
         if kind is Kind.ENDPOINT_SLICE:
             return endpoint_slices(self._view(kind), namespace, labels.removeprefix("kubernetes.io/service-name="))
         return self._view(kind).list(kind, namespace, labels=labels, fields=fields)[:limit]
@@ -121,6 +124,7 @@ class SimKube:
         return self._wire.fate.stale.get(kind, self._server)
 
     def _write(self, call: Call) -> Json:
+        require_permission(call.verb.value, call.kind, status=call.status)
         return self._wire.send(
             call, lambda: call.carry_out(self._server), lost=lambda: Unreachable("the API server did not answer")
         )
