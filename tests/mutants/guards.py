@@ -1,6 +1,7 @@
 """The guards of data, quorum and access, which `make mutants` removes one at a time."""
 
 from tests.mutants import (
+    adoption,
     backups,
     bootstrap,
     certificates,
@@ -20,6 +21,7 @@ from tests.mutants import (
 )
 
 ALL = (
+    *adoption.ALL,
     *backups.ALL,
     *bootstrap.ALL,
     *certificates.ALL,

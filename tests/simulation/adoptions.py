@@ -32,9 +32,14 @@ def _holds(world):
     return phase(world) == "Holding" and triggers.settled(world)
 
 
+def _user_decides(world):
+    """The user also decides if a stopped old member keeps the adoption from getting that far."""
+    return phase(world) == "Holding" or (bool(world.etcd.source.stopped) and world.unchanged_ticks > 3)
+
+
 def _stage(stage, *, when=None):
     return events.change(
-        f"stage becomes {stage}", {"bootstrap": {"adopt": {"stage": stage}}}, when=when or _in("Holding")
+        f"stage becomes {stage}", {"bootstrap": {"adopt": {"stage": stage}}}, when=when or _user_decides
     )
 
 
@@ -374,7 +379,9 @@ ALL = (*_ADOPTED, *_HELD, *_GIVEN_BACK, *_STOPPED, *_REFUSED)
 
 def _as_far_as_possible(world):
     """Require that the adoption has ended as the user has asked, unless a lost old member keeps it from doing so."""
-    if phase(world) in {"Checking", "Joining"} and world.etcd.source.stopped:
+    if phase(world) == "Checking" and world.cluster["spec"]["bootstrap"]["adopt"]["stage"] == "Cancel":
+        source_is_as_before(world)
+    elif phase(world) in {"Checking", "Joining"} and world.etcd.source.stopped:
         _blocked(_UNHEALTHY, "doesn't answer", in_phase=phase(world))(world)
     elif not world.etcd.leaders:  # the user has stopped one old member while another member was lost
         outcomes.blocked(BlockReason.NO_QUORUM)(world)
