@@ -12,9 +12,10 @@ from e2e.bench.harness import NAMESPACE, Bench, Scenario
 from e2e.bench.results import Goal, Result, Run, median_of, ratio
 from e2e.bench.subjects import create_hand_written
 from e2e.bench.writer import DEADLINE, Writer
+from e2e.support.adoptions import awaits, finish, follow_advice
 from e2e.support.etcd import Etcd
 from e2e.support.keys import KeyClient
-from e2e.support.sources import NAME, Source, awaits
+from e2e.support.sources import NAME, Source
 from e2e.support.subscriber import subscribed
 from etcd_operator.etcd.client import Endpoint
 from etcd_operator.etcd.errors import EtcdError
@@ -55,11 +56,11 @@ def _adopt(bench: Bench, folder: Path) -> Run:
         with _new_terms(at) as transfers, Writer([at], prefix="order") as writer:
             began = time.monotonic()
             shop = source.apply(manifest)
-            source.follow_advice(shop, "Consent")
+            follow_advice(shop, "Consent")
             awaits(shop, "Finish")
             holds = time.monotonic()
             source.move_applications(shop)
-            source.finish(shop)
+            finish(shop)
             ended = time.monotonic()
         history = writer.history()
         written = [f"order/{each.number}" for each in history.writes if each.acknowledged is not None]

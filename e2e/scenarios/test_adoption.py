@@ -5,14 +5,15 @@ from contextlib import contextmanager
 
 import pytest
 
+from e2e.support.adoptions import adopt, awaits, finish, follow_advice
 from e2e.support.backups import back_up
-from e2e.support.clusters import VERSION
+from e2e.support.clusters import VERSION, EtcdCluster
 from e2e.support.guarantees import wait_for_writes
 from e2e.support.invariants import all_members_have_the_same_data
 from e2e.support.kube import Kind
 from e2e.support.plugin import Plugin
 from e2e.support.restores import EtcdRestore
-from e2e.support.sources import NAME, Source, awaits
+from e2e.support.sources import NAME, Source
 from e2e.support.store import Store
 from e2e.support.subscriber import subscribed
 from e2e.support.waiting import eventually
@@ -42,7 +43,7 @@ def _listed(application):
 
 def _holding(source):
     shop = source.apply(source.manifest())
-    source.follow_advice(shop, "Consent")
+    follow_advice(shop, "Consent")
     awaits(shop, "Finish")
     return shop
 
@@ -54,7 +55,7 @@ def _adopted(source, folder):
         ours = [votes for name, votes in _listed(application)[1].items() if name not in old]
         assert sorted(ours) == [False, True, True]
         source.move_applications(shop)
-        source.finish(shop)
+        finish(shop)
         assert _listed(application) == (cluster_id, dict.fromkeys(shop.members(), True))
     shop.change(bootstrap=None, tls={"peer": "Mutual"})
     all_members_have_the_same_data(shop.becomes_healthy())
@@ -87,6 +88,24 @@ def _is_restored_and_upgraded(shop, cluster):
 def test_a_stateful_set_is_adopted_and_then_works_like_any_cluster(cluster, kube, namespace, tmp_path, peers, tokens):
     shop = _adopted(Source(kube, namespace, peers, tokens).start(), tmp_path)
     _is_restored_and_upgraded(shop, cluster)
+
+
+def test_a_cluster_of_the_operator_moves_to_another_namespace(orders, namespaces):
+    kube, cluster_id = orders.kube, orders.apply().becomes_healthy().status()["clusterID"]
+    with orders.etcd() as etcd:
+        revision = etcd.put("order", "kept")
+    Plugin(kube.kubeconfig, orders.namespace).run("pause", "orders")
+    with namespaces.new("payments") as namespace:
+        words = (orders.namespace, "etcdcluster/orders", f"--to-namespace={namespace}")
+        adopt(kube, *words, "--create-secrets")
+        kube.apply(adopt(kube, *words), namespace=namespace)
+        moved = EtcdCluster(kube, namespace)
+        follow_advice(moved, "Consent")
+        finish(moved)
+        orders.delete()
+        assert moved.becomes_healthy().status()["clusterID"] == cluster_id
+        with moved.etcd() as etcd:
+            assert (etcd.get("order"), etcd.put("order", "new") > revision) == ("kept", True)
 
 
 def test_a_cancelled_adoption_leaves_the_source_as_it_was(kube, namespace, tmp_path):
@@ -126,14 +145,14 @@ def test_the_source_survives_the_deletion_of_the_etcd_cluster_and_the_plugin_rem
 def test_a_source_that_can_not_be_adopted_gets_a_sentence_and_stays_unchanged(kube, namespace):
     source = Source(kube, namespace).start()
     before, manifest = source.ctl("member", "list"), source.manifest()
-    adopt, quota = manifest["spec"]["bootstrap"]["adopt"], manifest["spec"]["etcd"]["quota"]
-    endpoints, adopt["endpoints"] = adopt["endpoints"], [f"http://nothing.{namespace}.svc:2379"]
+    settings, quota = manifest["spec"]["bootstrap"]["adopt"], manifest["spec"]["etcd"]["quota"]
+    endpoints, settings["endpoints"] = settings["endpoints"], [f"http://nothing.{namespace}.svc:2379"]
     manifest["spec"]["etcd"]["quota"] = "128Mi"
     shop = source.apply(manifest)
     shop.becomes_blocked("SourceUnreachable", "nothing")
     shop.change(bootstrap={"adopt": {"endpoints": endpoints}})
     shop.becomes_blocked("ConsentMissing")
-    source.follow_advice(shop, "Consent")
+    follow_advice(shop, "Consent")
     shop.becomes_blocked("SourceMismatch", "quota")
     kube.kubectl(f"--namespace={namespace}", "scale", f"statefulset/{NAME}", "--replicas=2")
     eventually(lambda: _is_gone(source, f"{NAME}-2"))

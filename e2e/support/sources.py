@@ -1,7 +1,5 @@
-"""A StatefulSet of etcd as people run it without the operator, and a user who moves it with the plugin."""
+"""A StatefulSet of etcd as people run it without the operator."""
 
-import shlex
-import subprocess
 from base64 import b64decode
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -11,11 +9,11 @@ from typing import Self
 import yaml
 
 from e2e.cluster import binaries
+from e2e.support.adoptions import adopt
 from e2e.support.application import REPOSITORY
 from e2e.support.certificates import foreign
 from e2e.support.clusters import SMALL, VERSION, EtcdCluster
 from e2e.support.kube import Json, Kind, Kube
-from e2e.support.plugin import TIMEOUT, Plugin
 from e2e.support.store import secret
 from e2e.support.waiting import eventually
 from etcd_operator import pki
@@ -92,7 +90,7 @@ class Source:
 
     def manifest(self) -> Json:
         """Return what `kubectl etcd adopt` prints, with small volumes, and create the Secrets that it names."""
-        found: Json = yaml.safe_load(self._adopt().stdout)
+        found: Json = yaml.safe_load(self._adopt())
         self._adopt("--create-secrets", *(["--peer-ca=shop-ca"] if self.peers == "Mutual" else []))
         found["spec"]["storage"]["whenDeleted"] = "Delete"
         if self.peers == "Mutual":
@@ -104,45 +102,17 @@ class Source:
         self.kube.apply(manifest, namespace=self.namespace)
         return EtcdCluster(self.kube, self.namespace, manifest["metadata"]["name"])
 
-    def follow_advice(self, cluster: EtcdCluster, action: str) -> None:
-        """Wait until the status asks for `action`, and run the first command that `kubectl etcd why` prints."""
-        awaits(cluster, action)
-        why = self._run(["kubectl", "etcd", "why", cluster.name, f"--namespace={self.namespace}"], check=False).stdout
-        advice = why.partition("Adoption: ")[2].partition("$ ")[2].partition("\n")[0]
-        assert advice, why
-        self._run(shlex.split(advice))
-
     def move_applications(self, cluster: EtcdCluster) -> None:
         """Let the applications' Service select the new members. Open connections stay."""
         selector = self.kube.get(Kind.SERVICE, self.namespace, cluster.name)["spec"]["selector"]
         self.kube.patch(Kind.SERVICE, self.namespace, APPLICATIONS, {"spec": {"selector": {"app": None, **selector}}})
 
-    def finish(self, cluster: EtcdCluster) -> None:
-        """Finish the adoption, and stop each old member when the status asks for it."""
-        self.follow_advice(cluster, "Finish")
-        for left in (3, 2, 1):
-
-            def are_listed(left: int = left) -> None:
-                members = cluster.status()["adoption"]["members"]
-                assert sum(each["state"] != "Removed" for each in members) == left, members
-
-            eventually(are_listed)
-            self.follow_advice(cluster, "StopMember")
-        awaits(cluster, "RemoveField")
-
     def clean_up(self, *flags: str) -> None:
         """Remove the members of a deleted EtcdCluster, and the consent."""
         self._adopt("--clean-up", "--yes", *flags)
 
-    def _adopt(self, *flags: str) -> subprocess.CompletedProcess[str]:
-        return self._run(["kubectl", "etcd", "adopt", f"statefulset/{NAME}", f"--namespace={self.namespace}", *flags])
-
-    def _run(self, command: list[str], *, check: bool = True) -> subprocess.CompletedProcess[str]:
-        environment = Plugin(self.kube.kubeconfig).environment()
-        environment["PATH"] += f":{binaries.ensure('etcdctl').parent}"
-        done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=TIMEOUT, check=False)
-        assert not (check and done.returncode), f"{shlex.join(command)}:\n{done.stdout}{done.stderr}"
-        return done
+    def _adopt(self, *flags: str) -> str:
+        return adopt(self.kube, self.namespace, f"statefulset/{NAME}", *flags)
 
     def _files(self) -> dict[str, bytes]:
         return decoded(self.kube.get(Kind.SECRET, self.namespace, NAME))
@@ -237,13 +207,3 @@ def _services() -> list[Json]:
 def decoded(body: Json) -> dict[str, bytes]:
     """Return the content of a Secret."""
     return {key: b64decode(value) for key, value in body["data"].items()}
-
-
-def awaits(cluster: EtcdCluster, action: str) -> None:
-    """Wait until `action` is the user's next step in the adoption."""
-
-    def check() -> None:
-        status = cluster.status()
-        assert status["adoption"].get("next", {}).get("action") == action, (status["adoption"], status["plan"])
-
-    eventually(check, every=0.1)
