@@ -81,6 +81,9 @@ def _settings(adoption: Adoption) -> Iterator[Hazard]:
     if allowed := [name for name in settings if name.startswith("peer-cert-allowed-")]:
         problem = f"With --{allowed[0]}, the old members reject the new members' certificates."
         yield Hazard("PeerAllowList", problem, "Remove the flag from the source first.", blocks=True)
+    if "listen-client-http-urls" in workload.settings:
+        problem = "With --listen-client-http-urls, the client port has no metrics, which the operator has to read."
+        yield Hazard("SeparateHTTP", problem, "Remove the flag from the source first.", blocks=True)
     if "peer-crl-file" in workload.settings:
         problem = "The new members have no revocation list, so they accept peer certificates that you have revoked."
         yield Hazard("PeerRevocations", problem, "Replace the peer CA first, or migrate with a snapshot.", blocks=True)

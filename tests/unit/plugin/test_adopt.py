@@ -153,6 +153,7 @@ def test_the_certificate_for_dialing_has_no_names_and_the_key_of_the_ca_is_not_c
         ("UnknownSettings", True, {"command": ["etcd", "--config-file", "/etc/etcd.yml"]}),
         ("PeerAllowList", True, {"command": ["etcd", "--peer-cert-allowed-cn=etcd"]}),
         ("PeerRevocations", True, {"command": ["etcd", "--peer-crl-file=/crl"]}),
+        ("SeparateHTTP", True, {"command": ["etcd", "--listen-client-http-urls=http://0.0.0.0:2378"]}),
         ("TokenMethod", True, {"variables": {"ETCD_AUTH_TOKEN": "jwt,sign-method=HS256"}}),
         ("ServerOnlyTLS", True, {"command": ["etcd", "--listen-client-urls=https://0.0.0.0:2379"], "has_auth": True}),
         ("Alarm", True, {"errors": ["alarm:NOSPACE"]}),
