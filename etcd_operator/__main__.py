@@ -12,6 +12,7 @@ from etcd_operator.operator import Settings
 from etcd_operator.operator import run as run_operator
 from etcd_operator.resources.pod import OperatorImage
 from etcd_operator.runtime import logs
+from etcd_operator.runtime.maintenance_limit import DEFAULT_LIMIT
 
 
 @click.group(context_settings={"show_default": True})
@@ -38,6 +39,12 @@ def _domain(value: str) -> str:
     metavar="TEXT",
     help="The DNS domain of Kubernetes, for server certificates.",
 )
+@click.option(
+    "--max-concurrent-maintenance",
+    default=DEFAULT_LIMIT,
+    type=click.IntRange(min=0),
+    help="How many clusters may defragment or rotate their CAs at the same time; 0 for no limit.",
+)
 @click.option("--http-port", default=8080, help="Port of /livez, /readyz and /metrics.")
 @click.option("--start-check-pull-policy", default="IfNotPresent", help="imagePullPolicy of the start check.")
 @click.option("--start-check-pull-secret", multiple=True, help="Pull Secret of the start check's image; repeatable.")
@@ -51,6 +58,7 @@ def run(  # noqa: PLR0913 - one argument for each flag
     lease_name: str,
     operator_namespace: str | None,
     cluster_domain: str,
+    max_concurrent_maintenance: int,
     http_port: int,
     start_check_pull_policy: str,
     start_check_pull_secret: tuple[str, ...],
@@ -61,7 +69,8 @@ def run(  # noqa: PLR0913 - one argument for each flag
     logs.configure(level=log_level, form=logs.Format(log_format))
     start_check = OperatorImage(start_check_image, start_check_pull_policy, start_check_pull_secret)
     settings = Settings(namespace, lease_namespace, lease_name, http_port, start_check, operator_namespace)
-    asyncio.run(run_operator(replace(settings, cluster_domain=cluster_domain)))
+    settings = replace(settings, cluster_domain=cluster_domain, max_concurrent_maintenance=max_concurrent_maintenance)
+    asyncio.run(run_operator(settings))
 
 
 if __name__ == "__main__":

@@ -35,9 +35,10 @@ from etcd_operator.runtime.http import serve
 from etcd_operator.runtime.leading import exit_if_slow, lead
 from etcd_operator.runtime.lease import Leadership
 from etcd_operator.runtime.lease_thread import LeaseThread
+from etcd_operator.runtime.maintenance_limit import DEFAULT_LIMIT, LimitLoader, MaintenanceLimit
 from etcd_operator.runtime.metrics import Metrics
 from etcd_operator.runtime.slots import Slots
-from etcd_operator.runtime.watches import is_unfinished, watch
+from etcd_operator.runtime.watches import UNFINISHED, is_unfinished, watch
 from etcd_operator.runtime.workers import Key, Workers
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
 
@@ -48,7 +49,7 @@ if TYPE_CHECKING:
 log = structlog.get_logger()
 
 BACKUP_RESYNC = 300.0
-"""Seconds between two lists of all EtcdBackups. There may be thousands, and most need no work."""
+"""Seconds between two lists of the unfinished EtcdBackups. The API server may have to read thousands for it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +63,17 @@ class Settings:
     start_check: OperatorImage
     operator_namespace: str | None = None
     cluster_domain: str = DEFAULT_CLUSTER_DOMAIN
+    max_concurrent_maintenance: int = DEFAULT_LIMIT
+
+
+@dataclass(frozen=True, slots=True)
+class _Shared:
+    """What all reconcilers of this process share."""
+
+    ever: HighestRevisions
+    limit: MaintenanceLimit
+    metrics: Metrics
+    identity: str
 
 
 async def run(settings: Settings) -> None:
@@ -83,14 +95,24 @@ async def run(settings: Settings) -> None:
         )
         async with serve(settings.http_port, registry=metrics.registry, ready=watching, alive=lease.competes):
             await _wait_for_definition(kube, settings)
-            workers = _workers(kube, lease, ever, settings, metrics, identity)
+            limit = MaintenanceLimit(settings.max_concurrent_maintenance, is_complete=False)
+            backups = await _backup_selector(kube, settings)
+            workers = _workers(kube, lease, settings, _Shared(ever, limit, metrics, identity), backups)
             for kind in (Kind.BACKUP, Kind.RESTORE, Kind.REVERT, Kind.USER):
                 if not await _is_defined(kube, settings, kind):
                     del workers[kind]
-            leading = asyncio.create_task(lead(lease, workers.values(), metrics), name="leadership")
+            work = (LimitLoader(limit, kube, settings.namespaces), *workers.values())
+            leading = asyncio.create_task(lead(lease, work, metrics), name="leadership")
             signalled = asyncio.create_task(_signalled(watching), name="stop")
             watches = asyncio.create_task(
-                watch(workers, namespaces=settings.namespaces, identity=identity, ready=watching, stop=stop_watching),
+                watch(
+                    workers,
+                    namespaces=settings.namespaces,
+                    identity=identity,
+                    ready=watching,
+                    stop=stop_watching,
+                    backup_fields=backups,
+                ),
                 name="watches",
             )
             try:
@@ -121,7 +143,7 @@ async def _wait_for_definition(kube: KubeClient, settings: Settings) -> None:
     """Wait until the API server serves EtcdClusters. kopf looks for the CRD only once."""
     while True:
         try:
-            await kube.list(Kind.CLUSTER, settings.namespaces[0] if settings.namespaces else None)
+            await kube.list(Kind.CLUSTER, settings.namespaces[0] if settings.namespaces else None, limit=1)
         except KubeError as error:
             if error.code == HTTPStatus.NOT_FOUND:
                 hint = "EtcdCluster is not defined: apply crds/etcdcluster.yaml, or install the chart with its CRDs"
@@ -151,11 +173,24 @@ async def _is_defined(kube: KubeClient, settings: Settings, kind: Kind) -> bool:
     return True
 
 
+async def _backup_selector(kube: KubeClient, settings: Settings) -> str:
+    """Return the field selector for unfinished EtcdBackups; none unless the API server is known to accept it."""
+    namespace = settings.namespaces[0] if settings.namespaces else settings.lease_namespace
+    try:
+        await kube.list(Kind.BACKUP, namespace, fields=UNFINISHED, limit=1)
+    except KubeError as error:
+        if error.code != HTTPStatus.NOT_FOUND:
+            hint = "finished EtcdBackups are watched, too: apply crds/etcdbackup.yaml and restart the operator"
+            log.warning(hint, error=error.message)
+        return ""
+    return UNFINISHED
+
+
 def _workers(
-    kube: KubeClient, lease: LeaseThread, ever: HighestRevisions, settings: Settings, metrics: Metrics, identity: str
+    kube: KubeClient, lease: LeaseThread, settings: Settings, shared: _Shared, backup_fields: str
 ) -> dict[Kind, Workers]:
-    fenced = FencedKube(kube, remaining=lease.remaining)
-    recorder, slots = Recorder(fenced, identity), Slots[Key]()
+    fenced, ever, metrics = FencedKube(kube, remaining=lease.remaining), shared.ever, shared.metrics
+    recorder, slots = Recorder(fenced, shared.identity), Slots[Key]()
 
     def cluster(namespace: str, name: str) -> ClusterReconciler:
         return ClusterReconciler(
@@ -168,6 +203,7 @@ def _workers(
             name=name,
             remaining=lease.remaining,
             memory=LastKnownState(ever),
+            limit=shared.limit,
             cluster_domain=settings.cluster_domain,
             operator_namespace=settings.operator_namespace or settings.lease_namespace,
         )
@@ -191,7 +227,15 @@ def _workers(
     common: Any = {"namespaces": settings.namespaces, "metrics": metrics, "slots": slots}
     return {
         Kind.CLUSTER: Workers(fenced, Kind.CLUSTER, start=cluster, retain_only=ever.retain_only, **common),
-        Kind.BACKUP: Workers(fenced, Kind.BACKUP, start=backup, wanted=is_unfinished, resync=BACKUP_RESYNC, **common),
+        Kind.BACKUP: Workers(
+            fenced,
+            Kind.BACKUP,
+            start=backup,
+            wanted=is_unfinished,
+            resync=BACKUP_RESYNC,
+            fields=backup_fields,
+            **common,
+        ),
         Kind.RESTORE: Workers(fenced, Kind.RESTORE, start=restore, wanted=is_wanted, **common),
         Kind.REVERT: Workers(fenced, Kind.REVERT, start=revert, wanted=is_open, **common),
         Kind.USER: Workers(fenced, Kind.USER, start=user, **common),

@@ -28,6 +28,9 @@ watch:
 # The DNS domain of Kubernetes. Server certificates have the names of Services in it, and in cluster.local.
 clusterDomain: cluster.local
 
+# How many clusters may defragment or rotate their CAs at the same time; 0 for no limit. Repairs never wait.
+maxConcurrentMaintenance: 10
+
 leaderElection:
   # The name of the Lease for leader election, in the release's namespace.
   leaseName: etcd-operator

@@ -29,11 +29,24 @@ from etcd_operator.observe.source import SourceReader
 from etcd_operator.observe.stream import StreamReader
 from etcd_operator.observe.users import UsersReader
 from etcd_operator.plan.check import ConflictingPlansError
-from etcd_operator.plan.model import Blocker, ChangeAuth, Compact, Create, Delete, LongStep, MoveLeader, Patch, Plan
+from etcd_operator.plan.model import (
+    Blocker,
+    ChangeAuth,
+    ChangeCA,
+    Compact,
+    Create,
+    Delete,
+    LongStep,
+    MoveLeader,
+    Patch,
+    Plan,
+)
 from etcd_operator.plan.planner import plan, with_choices
 from etcd_operator.plan.unsaved import repair
+from etcd_operator.resources.ca_change import Move, Start
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime import events
+from etcd_operator.runtime.maintenance_limit import MaintenanceLimit
 from etcd_operator.runtime.reconcile import Decision, Reconciler
 from etcd_operator.status import document
 from etcd_operator.status.last_known import LastKnownState
@@ -61,7 +74,7 @@ class ClusterReconciler(Reconciler["Observation"]):
     `remaining` returns the seconds left on the Lease. `progress` asks the Pod at an IP address how many percent
     of a backup it has downloaded. `memory` has what members last reported, for the status. While
     the status can't be saved, it also has the nodes on which members ran: one may still be running on a node that is
-    cut off.
+    cut off. All clusters share `limit`.
     """
 
     etcd: EtcdClient
@@ -78,6 +91,7 @@ class ClusterReconciler(Reconciler["Observation"]):
     users: UsersReader = field(default_factory=UsersReader)
     source: SourceReader = field(default_factory=SourceReader)
     stream: StreamReader = field(default_factory=StreamReader)
+    limit: MaintenanceLimit = field(default_factory=MaintenanceLimit)
     _backups: Backups = field(default_factory=Backups)
     _dry_runs: DryRuns = field(init=False)
     _unsaved_nodes: dict[str, str] = field(default_factory=dict)
@@ -90,6 +104,14 @@ class ClusterReconciler(Reconciler["Observation"]):
     def kind(self) -> Kind:
         """See `Reconciler.kind`."""
         return Kind.CLUSTER
+
+    async def reconcile(self) -> float:
+        """See `Reconciler.reconcile`. A cluster that can't be read doesn't hold up those behind it in the queue."""
+        try:
+            return await super().reconcile()
+        except Exception:
+            self.limit.skip((self.namespace, self.name))
+            raise
 
     async def observe(self) -> Observation:
         """See `Reconciler.observe`."""
@@ -111,10 +133,14 @@ class ClusterReconciler(Reconciler["Observation"]):
         observed = await with_policies(self.kube, observed, self.operator_namespace)
         observed = await self.users.read(self.kube, self.etcd, observed)
         observed = await with_certificates(self.kube, self.shake_hands, observed, self.cluster_domain)
-        return replace(observed, findings=self.history.learn(observed, results))
+        unsaved = observed.cluster.meta.uid in self.memory.ever.unsaved
+        return replace(observed, findings=self.history.learn(observed, results), revision_unsaved=unsaved)
 
     def decide(self, observed: Observation, *, restricted: bool) -> Decision:
         """See `Reconciler.decide`. If `restricted`, only the steps of `plan.unsaved` are planned."""
+        key = self.namespace, self.name
+        if reached := self.limit.reached_for(key, observed.cluster.status, observed.at):
+            observed = replace(observed, limit_reached=reached)
         stored, observed, entropy = observed, with_choices(format1.translated(observed)), self.entropy()
         try:
             decision = plan(observed, start_check=self.start_check, entropy=entropy)
@@ -123,15 +149,20 @@ class ClusterReconciler(Reconciler["Observation"]):
             decision, steps = _nothing(observed, error), ()
         self.memory.learn(observed)
         image = {"operatorImage": self.start_check.reference}
+        rotates = any(isinstance(step, ChangeCA) and isinstance(step.change, Start | Move) for step in steps)
+
+        def status(blocked: tuple[Blocker, ...]) -> Json:
+            built = document.build(observed, decision, blocked=blocked, memory=self.memory)
+            self.limit.update(key, built, observed.at, queued=decision.queued, rotates=rotates)
+            return format1.document(stored, built | image)
+
         return Decision(
             meta=observed.cluster.meta,
             saved=stored.cluster.status,
             steps=format1.steps(stored, steps),
             blocked=decision.blocked,
             requeue_after=decision.requeue_after,
-            status=lambda blocked: format1.document(
-                stored, document.build(observed, decision, blocked=blocked, memory=self.memory) | image
-            ),
+            status=status,
             events=lambda blocked: events.of_reconcile(observed.cluster, decision, blocked, warnings(observed)),
         )
 
@@ -173,6 +204,7 @@ class ClusterReconciler(Reconciler["Observation"]):
 
     async def close(self) -> None:
         """Cancel running calls and close the connections to the members."""
+        self.limit.leave((self.namespace, self.name))
         await super().close()
         await self.etcd.close()
 

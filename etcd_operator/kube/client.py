@@ -9,7 +9,8 @@ from __future__ import annotations
 import json
 import os
 import socket
-from contextlib import asynccontextmanager
+from contextlib import aclosing, asynccontextmanager
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlencode
 
@@ -22,7 +23,7 @@ from etcd_operator.cancellation import deadline
 from etcd_operator.kube import errors
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
+    from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
 
     from etcd_operator.kube.port import Json, Precondition
     from etcd_operator.resources.kinds import Kind
@@ -40,7 +41,8 @@ DEAD_AFTER = 10
 """Seconds without any packet from the other side after which a connection is closed, even while a response is pending.
 """
 
-PAGE_SIZE = 500
+PAGE_SIZE, SMALL_PAGE = 500, 100
+"""Objects in one response: of a list that is kept whole, and of one that is processed by page."""
 
 _MERGE_PATCH = "application/merge-patch+json"
 
@@ -88,19 +90,35 @@ class KubeClient:
         self, kind: Kind, namespace: str | None, *, labels: str = "", fields: str = "", limit: int | None = None
     ) -> list[Json]:
         """See `Kube.list`. Without a resourceVersion, the API server returns its newest state."""
-        query = {"limit": str(limit or PAGE_SIZE)}
-        if labels:
-            query["labelSelector"] = labels
-        if fields:
-            query["fieldSelector"] = fields
-        items: list[Json] = []
+        pages = self._pages(kind, namespace, limit or PAGE_SIZE, labelSelector=labels, fieldSelector=fields)
+        async with aclosing(pages):
+            return [*await anext(pages)] if limit is not None else [body async for page in pages for body in page]
+
+    def pages(self, kind: Kind, namespace: str | None, *, fields: str = "") -> AsyncIterator[Sequence[Json]]:
+        """See `Kube.pages`."""
+        return self._pages(kind, namespace, SMALL_PAGE, fieldSelector=fields)
+
+    async def _pages(
+        self, kind: Kind, namespace: str | None, size: int, **selectors: str
+    ) -> AsyncGenerator[Sequence[Json], None]:
+        query = {"limit": str(size)} | {name: value for name, value in selectors.items() if value}
         while True:
             page = await self._call("list", kind, f"{path(kind, namespace)}?{urlencode(query)}")
-            items += page["items"]
-            more = page["metadata"].get("continue")
-            if not more or limit is not None:
-                return items
+            yield page["items"]
+            if not (more := page["metadata"].get("continue")):
+                return
             query["continue"] = more
+
+    async def may_watch(self, kind: Kind) -> bool:
+        """Return whether the operator's role allows a watch of all objects of a kind. Raises other KubeErrors."""
+        query = urlencode({"watch": "true", "fieldSelector": "metadata.name=none"})
+        try:
+            await self._call("list", kind, f"{path(kind, None)}?{query}", streams=True)
+        except errors.Refused as error:
+            if error.code != HTTPStatus.FORBIDDEN:
+                raise
+            return False
+        return True
 
     async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
         """See `Kube.create`."""
@@ -144,7 +162,9 @@ class KubeClient:
         method: str = "GET",
         body: Json | None = None,
         content: str = "application/json",
+        streams: bool = False,
     ) -> Json:
+        """Return the response. If it `streams`, only an error is read, and success is an empty object."""
         headers = {"Accept": "application/json", "Content-Type": content}
         code, answer = 0, b""
         retry_after: str | None = None
@@ -155,7 +175,11 @@ class KubeClient:
                     method, resource_path, header_params=headers, auth_settings=["BearerToken"]
                 )
                 response = await api.call_api(method, url, headers, body=body, _request_timeout=aiohttp.ClientTimeout())
-                answer = await response.read()
+                if streams and response.status == HTTPStatus.OK:
+                    response.response.close()
+                    answer = b"{}"
+                else:
+                    answer = await response.read()
                 code, retry_after = response.status, response.getheader("Retry-After")
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
             cause = str(error) or type(error).__name__

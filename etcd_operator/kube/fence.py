@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.kube.errors import KubeError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import AsyncIterator, Callable, Sequence
 
     from etcd_operator.kube.port import Json, Kube, Precondition
     from etcd_operator.resources.kinds import Kind
@@ -45,6 +45,10 @@ class FencedKube:
     ) -> list[Json]:
         """See `Kube.list`."""
         return await self._inner.list(kind, namespace, labels=labels, fields=fields, limit=limit)
+
+    def pages(self, kind: Kind, namespace: str | None, *, fields: str = "") -> AsyncIterator[Sequence[Json]]:
+        """See `Kube.pages`."""
+        return self._inner.pages(kind, namespace, fields=fields)
 
     async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
         """See `Kube.create`. Raises NotLeading."""

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
 if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Sequence
+
     from etcd_operator.resources.kinds import Kind
 
 Json = dict[str, Any]
@@ -36,6 +38,9 @@ class Kube(Protocol):
 
         `namespace` None means all namespaces. `limit` is the maximum number of objects.
         """
+
+    def pages(self, kind: Kind, namespace: str | None, *, fields: str = "") -> AsyncIterator[Sequence[Json]]:
+        """Like `list`, but yield a few objects at a time, so that thousands of them don't fill the memory."""
 
     async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
         """Create `body` and return the created object. Raises AlreadyExists, but only if it was admitted.

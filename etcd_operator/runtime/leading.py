@@ -6,7 +6,7 @@ import asyncio
 import os
 import threading
 from contextlib import aclosing, contextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 import structlog
 
@@ -17,7 +17,6 @@ if TYPE_CHECKING:
 
     from etcd_operator.runtime.lease_thread import LeaseThread
     from etcd_operator.runtime.metrics import Metrics
-    from etcd_operator.runtime.workers import Workers
 
 STOP_WITHIN = 20.0
 """Seconds in which the workers must end after the loss of the Lease, and in which the operator must shut down."""
@@ -25,7 +24,14 @@ STOP_WITHIN = 20.0
 log = structlog.get_logger()
 
 
-async def lead(lease: LeaseThread, workers: Collection[Workers], metrics: Metrics) -> None:
+class SupportsLead(Protocol):
+    """Work that only the leader does."""
+
+    async def lead(self) -> None:
+        """Work until cancelled."""
+
+
+async def lead(lease: LeaseThread, workers: Collection[SupportsLead], metrics: Metrics) -> None:
     """Compete for the Lease until cancelled, and run the workers while it is held. They stop before this returns.
 
     Raises the exception that ended the leader election or one of `workers`.

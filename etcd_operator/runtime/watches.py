@@ -38,6 +38,12 @@ With the group, kopf doesn't query other APIs, which may be unavailable.
 JOBS = ("batch", "v1", "jobs")
 """The Jobs of backups. They have a label, and their owner is the EtcdBackup."""
 
+UNFINISHED = f"status.phase!={BackupPhase.COMPLETE},status.phase!={BackupPhase.FAILED}"
+"""The field selector for EtcdBackups that need a worker. A watch reports one that finishes as deleted."""
+
+CHUNK_SIZE = 100
+"""Objects in one response of the list with which a watch begins."""
+
 LOGIN_PAUSE = 2.0
 """Seconds before credentials that the API server rejected are read again."""
 
@@ -72,11 +78,15 @@ async def watch(
     identity: Any,
     ready: asyncio.Event,
     stop: asyncio.Event,
+    backup_fields: str,
 ) -> None:
-    """Watch `namespaces`, or all if there are none, until `stop` is set. Sets `ready` once the watches run."""
+    """Watch `namespaces`, or all if there are none, until `stop` is set. Sets `ready` once the watches run.
+
+    `backup_fields` is the field selector for EtcdBackups.
+    """
     await kopf.operator(
         registry=_registry(workers),
-        settings=_kopf_settings(),
+        settings=_kopf_settings(backup_fields),
         standalone=True,
         identity=identity,
         clusterwide=not namespaces,
@@ -198,12 +208,17 @@ def _session(found: kopf.ConnectionInfo) -> kopf.AiohttpSession:
     return kopf.AiohttpSession(server=found.server, default_namespace=found.default_namespace, aiohttp_session=session)
 
 
-def _kopf_settings() -> kopf.OperatorSettings:
+def _kopf_settings(backup_fields: str) -> kopf.OperatorSettings:
     settings = kopf.OperatorSettings()
     settings.posting.enabled = False
     settings.scanning.disabled = True
     settings.networking.error_backoffs = _Backoff()
     settings.persistence.diffbase_storage = _NoDiffs()
+    settings.watching.chunk_size = CHUNK_SIZE
+    # kopf keeps a task with the last event for each object. After a list, those would be all objects at once.
+    settings.queueing.idle_timeout = 0.01
+    if backup_fields:
+        settings.watching.field_selectors[GROUP, VERSION, "etcdbackups"] = backup_fields
     for group, plural in WATCHED:
         settings.watching.label_selectors[group, "v1", plural] = CLUSTER
     settings.watching.label_selectors[JOBS] = BACKUP

@@ -41,7 +41,7 @@ RESYNC = 30.0
 ROUTINE = 5.0
 """A reconcile that requests the next one after this many seconds or more has nothing to do."""
 
-PATIENCE = 1 / 60
+BACKOFF_RATIO = 1 / 60
 """An object that has waited without an event or a step sleeps for this share of that time, up to `ROUTINE`."""
 
 RESYNCS_PER_SECOND = 50.0
@@ -78,17 +78,18 @@ class _Worker:
         now = asyncio.get_running_loop().time()
         if not 0 < delay < ROUTINE:
             self.active_at = now
-        return max(delay, min(ROUTINE, (now - self.active_at) * PATIENCE))
+        return max(delay, min(ROUTINE, (now - self.active_at) * BACKOFF_RATIO))
 
 
 class Workers:
     """The workers for all objects of one kind, while this replica leads.
 
     `wanted` returns whether a listed object needs a worker. `retain_only` is called with the UIDs of all objects after
-    each complete list, to drop data about deleted ones. `slots` may be shared with other kinds.
+    each complete list, to drop data about deleted ones. `slots` may be shared with other kinds. Only objects that
+    match the selector `fields` are listed.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - most have defaults
         self,
         kube: Kube,
         kind: Kind,
@@ -100,10 +101,12 @@ class Workers:
         retain_only: Callable[[Container[str]], None] = lambda _: None,
         slots: Slots[Key] | None = None,
         resync: float = RESYNC,
+        fields: str = "",
     ) -> None:
         self._kube = kube
         self._resync_after = resync
         self._kind = kind
+        self._fields = fields
         self._wanted = wanted
         self._start = start
         self._namespaces = namespaces or (None,)
@@ -154,12 +157,13 @@ class Workers:
         all_listed = True
         for namespace in self._namespaces:
             try:
-                for body in await self._kube.list(self._kind, namespace):
-                    about = body["metadata"]
-                    uids.add(about["uid"])
-                    key = (about["namespace"], about["name"])
-                    if key not in self._workers and self._wanted(body):
-                        self.wake(*key, changed=False)
+                async for page in self._kube.pages(self._kind, namespace, fields=self._fields):
+                    for body in page:
+                        about = body["metadata"]
+                        uids.add(about["uid"])
+                        key = (about["namespace"], about["name"])
+                        if key not in self._workers and self._wanted(body):
+                            self.wake(*key, changed=False)
             except KubeError as error:
                 log.warning(
                     "objects could not be listed",

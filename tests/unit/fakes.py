@@ -91,6 +91,11 @@ class FakeKube:
             and all(_field(body, path) == value for path, value in _pairs(fields))
         ][:limit]
 
+    async def pages(self, kind, namespace, *, fields=""):
+        """See `Kube.pages`. Each object has its own page."""
+        for body in await self.list(kind, namespace, fields=fields):
+            yield [body]
+
     async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
         """See `Kube.create`."""
         name = body["metadata"]["name"]

@@ -23,6 +23,7 @@ spec:
         status: {}
       selectableFields:
         - jsonPath: .spec.clusterName
+        - jsonPath: .status.phase
       additionalPrinterColumns:
         - {name: Cluster, type: string, jsonPath: .spec.clusterName}
         - {name: Phase, type: string, jsonPath: .status.phase}

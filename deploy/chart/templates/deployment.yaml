@@ -51,6 +51,9 @@ spec:
             {{- if ne (.Values.clusterDomain | default "cluster.local") "cluster.local" }}
             - --cluster-domain={{ .Values.clusterDomain }}
             {{- end }}
+            {{- if and (hasKey .Values "maxConcurrentMaintenance") (ne (int .Values.maxConcurrentMaintenance) 10) }}
+            - --max-concurrent-maintenance={{ int .Values.maxConcurrentMaintenance }}
+            {{- end }}
             - --log-level={{ .Values.log.level }}
             - --log-format={{ .Values.log.format }}
             - --start-check-image={{ include "etcd-operator.image" . }}
