@@ -53,7 +53,8 @@ unit: $(READY) ## Runs the unit tests of the operator and the backup agent
 	$(PYTEST) tests/unit $(addprefix --ignore=,$(TOOLS)) --numprocesses=auto
 
 quick-simulation: $(READY) ## Simulates each scenario once, the main ones with a crash after every step, damaged data, and the fixed seeds of the walk
-	$(PYTEST) tests/simulation/test_scenarios.py tests/simulation/test_damage.py tests/simulation/test_walk.py --disturb=main
+	$(PYTEST) tests/simulation/test_scenarios.py tests/simulation/test_damage.py tests/simulation/test_probes.py \
+		tests/simulation/test_walk.py --disturb=main
 
 quick-integration: $(READY) ## Runs the main tests with real etcd 3.6, a real store and a real API server
 	$(PYTEST) $(QUICK_INTEGRATION) --etcd=3.6 $(FILES)=4 --no-loadscope-reorder

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 from dataclasses import replace
 
 import click
@@ -70,6 +71,9 @@ def run(  # noqa: PLR0913 - one argument for each flag
     start_check = OperatorImage(start_check_image, start_check_pull_policy, start_check_pull_secret)
     settings = Settings(namespace, lease_namespace, lease_name, http_port, start_check, operator_namespace)
     settings = replace(settings, cluster_domain=cluster_domain, max_concurrent_maintenance=max_concurrent_maintenance)
+    # Reconciles allocate thousands of objects without cycles. By default, Python would scan them several times each.
+    gc.freeze()
+    gc.set_threshold(10_000)
     asyncio.run(run_operator(settings))
 
 

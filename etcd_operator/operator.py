@@ -96,7 +96,7 @@ async def run(settings: Settings) -> None:
         async with serve(settings.http_port, registry=metrics.registry, ready=watching, alive=lease.competes):
             await _wait_for_definition(kube, settings)
             limit = MaintenanceLimit(settings.max_concurrent_maintenance, is_complete=False)
-            backups = await _backup_selector(kube, settings)
+            backups, nodes = await _backup_selector(kube, settings), await _may_watch_nodes(kube)
             workers = _workers(kube, lease, settings, _Shared(ever, limit, metrics, identity), backups)
             for kind in (Kind.BACKUP, Kind.RESTORE, Kind.REVERT, Kind.USER):
                 if not await _is_defined(kube, settings, kind):
@@ -112,6 +112,7 @@ async def run(settings: Settings) -> None:
                     ready=watching,
                     stop=stop_watching,
                     backup_fields=backups,
+                    nodes=nodes,
                 ),
                 name="watches",
             )
@@ -186,11 +187,24 @@ async def _backup_selector(kube: KubeClient, settings: Settings) -> str:
     return UNFINISHED
 
 
+async def _may_watch_nodes(kube: KubeClient) -> bool:
+    """Return whether the operator's role allows it. kopf would log an error every few seconds if it doesn't."""
+    while True:
+        try:
+            if not (allowed := await kube.may_watch(Kind.NODE)):
+                log.info("nodes can't be watched, so a stable cluster may notice a cordoned node only after minutes")
+        except KubeError as error:
+            log.warning("nodes can't be watched yet", error=error.message)
+        else:
+            return allowed
+        await asyncio.sleep(2)
+
+
 def _workers(
     kube: KubeClient, lease: LeaseThread, settings: Settings, shared: _Shared, backup_fields: str
 ) -> dict[Kind, Workers]:
     fenced, ever, metrics = FencedKube(kube, remaining=lease.remaining), shared.ever, shared.metrics
-    recorder, slots = Recorder(fenced, shared.identity), Slots[Key]()
+    recorder, slots = Recorder(fenced, shared.identity), Slots[Key](congested=kube.is_congested)
 
     def cluster(namespace: str, name: str) -> ClusterReconciler:
         return ClusterReconciler(

@@ -14,9 +14,11 @@ from etcd_operator.act.users import change_auth
 from etcd_operator.api.certificates import DEFAULT_CLUSTER_DOMAIN
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.controllers.cluster_metrics import ClusterMetrics
+from etcd_operator.controllers.probe import Baseline, is_stable, unchanged_for
 from etcd_operator.etcd.fence import check_lease
 from etcd_operator.etcd.handshake import shake_hands
 from etcd_operator.format1 import cluster as format1
+from etcd_operator.observation import Etcd, Unknown
 from etcd_operator.observation.findings import Comparison
 from etcd_operator.observe.backups import Backups
 from etcd_operator.observe.certificates import with_certificates
@@ -45,6 +47,7 @@ from etcd_operator.plan.planner import plan, with_choices
 from etcd_operator.plan.unsaved import repair
 from etcd_operator.resources.ca_change import Move, Start
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.merge_patch import merge_patch
 from etcd_operator.runtime import events
 from etcd_operator.runtime.maintenance_limit import MaintenanceLimit
 from etcd_operator.runtime.reconcile import Decision, Reconciler
@@ -65,6 +68,17 @@ if TYPE_CHECKING:
 
 def _entropy() -> bytes:
     return secrets.token_bytes(16)
+
+
+@dataclass(frozen=True, slots=True)
+class _Stable:
+    """A reconcile that had nothing to do. It `is_final` if it has used no cache, and hasn't changed the `status`."""
+
+    observed: Observation
+    status: Json
+    timer: float
+    queued: bool
+    is_final: bool
 
 
 @dataclass(kw_only=True)
@@ -96,6 +110,11 @@ class ClusterReconciler(Reconciler["Observation"]):
     _dry_runs: DryRuns = field(init=False)
     _unsaved_nodes: dict[str, str] = field(default_factory=dict)
     _metrics: ClusterMetrics = field(default_factory=ClusterMetrics)
+    _has_caches: bool = False
+    _observed_at: float = 0.0
+    _node_names: frozenset[str] | None = None
+    _stable: _Stable | None = None
+    _baseline: Baseline | None = None
 
     def __post_init__(self) -> None:
         self._dry_runs = DryRuns(self.timer)
@@ -107,15 +126,72 @@ class ClusterReconciler(Reconciler["Observation"]):
 
     async def reconcile(self) -> float:
         """See `Reconciler.reconcile`. A cluster that can't be read doesn't hold up those behind it in the queue."""
+        self._stable = self._baseline = None
         try:
             return await super().reconcile()
         except Exception:
+            self._stable = None
             self.limit.skip((self.namespace, self.name))
             raise
+        finally:
+            self._has_caches = True
+
+    def start_probing(self, longest: float) -> float | None:
+        """See `SupportsProbe.start_probing`.
+
+        A cache may have hidden the change that an event has reported. So probes begin only after a reconcile without.
+        """
+        stable, self._stable = self._stable, None
+        if stable is None or self._steps or self._status.failing or self.etcd.doubts_connections():
+            return None
+        self._nodes, self._backups, self._has_caches = Nodes(), Backups(), False
+        self.users.expire()
+        if not stable.is_final:
+            return None
+        self._baseline = Baseline.of(stable.observed, stable.timer, queued=stable.queued)
+        seconds = unchanged_for(stable.observed, longest, lambda later: self._status_at(later) == stable.status)
+        return max(seconds - (self.timer() - stable.timer), 0.0)
+
+    def _status_at(self, later: Observation) -> Json | None:
+        """Return the status that a reconcile would save at another time; None if it would also take a step."""
+        try:
+            decision = plan(later, start_check=self.start_check, entropy=bytes(16))
+        except ConflictingPlansError:
+            return None
+        return None if decision.steps else document.build(later, decision, blocked=decision.blocked, memory=self.memory)
+
+    async def probe(self) -> bool:
+        """See `SupportsProbe.probe`. It keeps revisions, sizes and metrics as current as a reconcile would."""
+        baseline, now = self._baseline, self.clock()
+        if baseline is None or not baseline.has_same_clock(now, self.timer()):
+            return False
+        before, cluster = baseline.observed, baseline.observed.cluster
+        if baseline.queued and not self.limit.reached_for((self.namespace, self.name), cluster.status, now):
+            return False
+        highest, results = self.memory.expected(cluster), self.history.results()
+        views = await baseline.ask(self.etcd, 0 if highest is None else highest.revision)
+        stream = before.stream and await self.stream.probe(before.stream, cluster.record.epoch, now)
+        if views is None or (before.stream and not stream):
+            return False
+        etcd, unsaved = Etcd(views, before.etcd.members), cluster.meta.uid in self.memory.ever.unsaved
+        probed = replace(before, etcd=etcd, stream=stream, at=now, revision_unsaved=unsaved)
+        # Findings change rarely, and copying an observation is a noticeable part of a probe.
+        findings = self.history.learn(probed, results)
+        if (findings.lagging, findings.peak_in_use) != (before.findings.lagging, before.findings.peak_in_use):
+            probed = replace(probed, findings=findings)
+        if not baseline.matches(probed):
+            return False
+        self.memory.learn(probed)
+        self._metrics.measure_probe(self.metrics, probed)
+        return True
+
+    def uses_node(self, name: str) -> bool:
+        """See `SupportsProbe.uses_node`."""
+        return self._node_names is None or name in self._node_names
 
     async def observe(self) -> Observation:
         """See `Reconciler.observe`."""
-        results = self.history.results()
+        results, self._observed_at = self.history.results(), self.timer()
         observed = await observe(
             self.kube,
             self._nodes,
@@ -133,6 +209,7 @@ class ClusterReconciler(Reconciler["Observation"]):
         observed = await with_policies(self.kube, observed, self.operator_namespace)
         observed = await self.users.read(self.kube, self.etcd, observed)
         observed = await with_certificates(self.kube, self.shake_hands, observed, self.cluster_domain)
+        self._node_names = frozenset(() if isinstance(observed.nodes, Unknown) else observed.nodes)
         unsaved = observed.cluster.meta.uid in self.memory.ever.unsaved
         return replace(observed, findings=self.history.learn(observed, results), revision_unsaved=unsaved)
 
@@ -154,7 +231,11 @@ class ClusterReconciler(Reconciler["Observation"]):
         def status(blocked: tuple[Blocker, ...]) -> Json:
             built = document.build(observed, decision, blocked=blocked, memory=self.memory)
             self.limit.update(key, built, observed.at, queued=decision.queued, rotates=rotates)
-            return format1.document(stored, built | image)
+            whole = format1.document(stored, built | image)
+            if not blocked and is_stable(observed, decision):
+                is_final = not self._has_caches and not merge_patch(stored.cluster.status, whole)
+                self._stable = _Stable(observed, built, self._observed_at, decision.queued, is_final)
+            return whole
 
         return Decision(
             meta=observed.cluster.meta,

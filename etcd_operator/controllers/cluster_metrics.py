@@ -69,6 +69,19 @@ class ClusterMetrics:
         self._values = values
         self._count_leaders(metrics, cluster, observed)
 
+    def measure_probe(self, metrics: Metrics, probed: Observation) -> None:
+        """Set the series that change although the cluster is stable."""
+        cluster = (probed.cluster.namespace, probed.cluster.meta.name)
+        samples = (
+            ((metrics.observed,), probed.at.timestamp()),
+            *_of_sizes(metrics, probed),
+            *_of_stream(metrics, probed),
+        )
+        for series, value in samples:
+            if value is not None and self._values.get(series) != value:
+                series[0].labels(*cluster, *series[1:]).set(value)
+                self._values[series] = value
+
     def _count_leaders(self, metrics: Metrics, cluster: tuple[str, str], observed: Observation) -> None:
         # Both start at 0, so that `increase` sees the first change.
         planned = metrics.planned_leader_changes.labels(*cluster)
@@ -116,11 +129,16 @@ def _of_status(metrics: Metrics, observed: Observation, status: Json) -> Samples
         yield (metrics.failure_tolerance,), state.failure_tolerance
 
 
-def _of_databases(metrics: Metrics, observed: Observation) -> Samples:
+def _of_sizes(metrics: Metrics, observed: Observation) -> Samples:
     statuses = [view.status for view in observed.etcd.views.values() if not isinstance(view.status, Unknown)]
     if statuses:
         yield (metrics.database_bytes,), max(each.db_size for each in statuses)
         yield (metrics.in_use_bytes,), max(each.db_size_in_use for each in statuses)
+
+
+def _of_databases(metrics: Metrics, observed: Observation) -> Samples:
+    yield from _of_sizes(metrics, observed)
+    if any(not isinstance(view.status, Unknown) for view in observed.etcd.views.values()):
         yield from (((metrics.alarm, name), int(name in observed.etcd.alarms)) for name in (NO_SPACE, CORRUPT))
     voters = observed.cluster.record.voters
     volumes = (observed.claims[name].capacity for name in voters if name in observed.claims)

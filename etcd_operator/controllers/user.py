@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from etcd_operator.observation import Cluster, User
     from etcd_operator.plan.model import Step
 
-REQUEUE_READY, REQUEUE_WAITING = 300.0, 5.0
+REQUEUE_READY, REQUEUE_WAITING = 1800.0, 5.0
 """Seconds between two reconciles. A change of the cluster's status starts one immediately."""
 
 

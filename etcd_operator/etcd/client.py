@@ -171,6 +171,10 @@ class EtcdClient(Protocol):
         """
         ...
 
+    def doubts_connections(self) -> bool:
+        """Return whether the last new connection to a member has failed, even if that isn't a problem yet."""
+        ...
+
     async def member_list(self, at: Endpoint, *, within: float) -> MemberList:
         """Return the member list, confirmed by a quorum (linearizable)."""
         ...

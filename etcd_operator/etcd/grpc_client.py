@@ -170,6 +170,10 @@ class GrpcEtcdClient:
         line.connected_at, line.failures = time.monotonic(), 0
         return None
 
+    def doubts_connections(self) -> bool:
+        """See `EtcdClient.doubts_connections`."""
+        return any(line.failures for line in self._lines.values())
+
     async def member_list(self, at: Endpoint, *, within: float) -> MemberList:
         """Cluster.MemberList, linearizable."""
         request = rpc_pb2.MemberListRequest(linearizable=True)

@@ -6,10 +6,11 @@ memory and CPU time in every reconcile and drop unknown fields.
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
 import socket
-from contextlib import aclosing, asynccontextmanager
+from contextlib import aclosing, asynccontextmanager, nullcontext
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlencode
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
     from etcd_operator.resources.kinds import Kind
 
 READ_TIMEOUT = 4.0
-"""Timeout in seconds for a read, including the response body."""
+"""Timeout in seconds for a read, including the response body. It begins when a connection is free."""
 
 WRITE_TIMEOUT = 65.0
 """Timeout in seconds for a write. Each admission webhook may take 30 s, and the API server gives up after 60 s."""
@@ -81,6 +82,11 @@ class KubeClient:
         self._reads = (api, read_timeout)
         self._writes = (writes or api, write_timeout)
         self._on_call = on_call
+        self._readers = asyncio.Semaphore(READ_CONNECTIONS)
+
+    def is_congested(self) -> bool:
+        """Return whether all connections for reads are in use."""
+        return self._readers.locked()
 
     async def get(self, kind: Kind, namespace: str | None, name: str) -> Json:
         """See `Kube.get`."""
@@ -170,7 +176,7 @@ class KubeClient:
         retry_after: str | None = None
         api, timeout = self._reads if method == "GET" else self._writes
         try:
-            async with deadline(timeout):
+            async with self._readers if method == "GET" else nullcontext(), deadline(timeout):
                 _, url, headers, _, _ = await api.param_serialize(
                     method, resource_path, header_params=headers, auth_settings=["BearerToken"]
                 )

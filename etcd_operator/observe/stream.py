@@ -53,6 +53,17 @@ class StreamReader:
             self._reached = report
         return replace(observed, stream=Stream(pod, report, self._reached))
 
+    async def probe(self, stream: Stream, epoch: str, now: datetime) -> Stream | None:
+        """Return `stream` with a new report of the same Pod; None if that doesn't answer."""
+        if not isinstance(stream.pod, StreamPod):
+            return stream
+        before = self._last
+        if (report := await self._report(stream.pod, epoch, now)) is None or self._last is before:
+            return None
+        if report.is_open:
+            self._reached = report
+        return Stream(stream.pod, report, self._reached)
+
     async def _report(self, pod: StreamPod, epoch: str, now: datetime) -> StreamReport | None:
         """A report for another epoch is about data that a restore or a rollback has replaced."""
         if pod.ip is None or pod.meta.deleting or pod.node_lost_at is not None:

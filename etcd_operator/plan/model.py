@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from etcd_operator.resources.kinds import Kind
 
 REQUEUE_STABLE = 5.0
-"""Seconds until a cluster without changes is reconciled again, in case a watch has failed silently."""
+"""Seconds until a cluster without changes is reconciled again, unless it is stable enough to be probed."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,6 +31,11 @@ def latest_slot(schedule: str, time_zone: str, now: datetime) -> datetime:
     return _slots(schedule, time_zone, now)[0]
 
 
+def next_slot(schedule: str, time_zone: str, now: datetime) -> datetime:
+    """Return the first scheduled time after `now`, in UTC. Raises ScheduleError."""
+    return _slot_after(schedule, time_zone, latest_slot(schedule, time_zone, now))
+
+
 def due_slot(schedule: str, time_zone: str, now: datetime, *, key: str) -> datetime:
     """Return the last scheduled time for which a backup should have started. `key` determines its delay."""
     latest, before = _slots(schedule, time_zone, now)

@@ -75,7 +75,7 @@ class Metrics:
                 ("unplanned_leader_changes", "All other changes of the leader"),
             )
         )
-        self.observed = gauge("observed_timestamp_seconds", "When the operator last observed the cluster")
+        self.observed = gauge("observed_timestamp_seconds", "When the operator last reconciled or probed the cluster")
         self.status_stale = gauge("status_stale", "1 while the status can't be saved and shows an older state")
 
     def _define_backups(self) -> None:
@@ -112,6 +112,12 @@ class Metrics:
             "reconciles",
             "Reconciles of a cluster and of its EtcdBackups. The outcome is done or failed",
             *_CLUSTER,
+            "outcome",
+        )
+        self.probes = self._define(
+            Counter,
+            "probes",
+            "Probes of stable clusters. The outcome is unchanged, or changed if a reconcile follows",
             "outcome",
         )
         self.reconcile_seconds = Histogram(

@@ -1,14 +1,15 @@
-"""Limits how many objects are reconciled at the same time. Objects that have changed get most turns."""
+"""Limits how many objects are reconciled at the same time. Objects that have changed don't wait for routine work."""
 
 from __future__ import annotations
 
 import asyncio
 import itertools
 from contextlib import ExitStack, asynccontextmanager
+from enum import IntEnum
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable
 
 Key = TypeVar("Key")
 
@@ -18,42 +19,64 @@ AT_A_TIME = 24
 LONGEST = 1.0
 """Seconds after which a reconcile no longer counts toward the limit: it is waiting for responses and uses no CPU."""
 
-ROUTINE_TURN = 3
-"""Every third free slot goes to a routine reconcile, so that busy objects can't keep the others from being observed."""
+
+class Priority(IntEnum):
+    """Why an object needs a reconcile. Each priority has its own queue."""
+
+    CHANGED = 0
+    WAITING = 1
+    ROUTINE = 2
+
+
+TURNS = (Priority.CHANGED, Priority.CHANGED, Priority.ROUTINE, Priority.CHANGED, Priority.WAITING, Priority.ROUTINE)
+"""The queues that get the free slots in turn, so that none starves. An empty one passes to the highest priority."""
 
 
 class Slots(Generic[Key]):
-    """The slots for running reconciles, and the queue of waiting objects."""
+    """The slots for running reconciles, and the queue of waiting objects.
 
-    def __init__(self, places: int = AT_A_TIME) -> None:
+    While the connections to the API server are `congested`, more reconciles would only make all of them slower.
+    """
+
+    def __init__(self, places: int = AT_A_TIME, *, congested: Callable[[], bool] = lambda: False) -> None:
+        self._congested = congested
         self._free = places
-        self._urgent: dict[Key, asyncio.Future[None]] = {}
-        self._routine: dict[Key, asyncio.Future[None]] = {}
-        self._turns = itertools.cycle(range(1, ROUTINE_TURN + 1))
+        self._queues: dict[Priority, dict[Key, asyncio.Future[None]]] = {priority: {} for priority in Priority}
+        self._turns = itertools.cycle(TURNS)
 
     @asynccontextmanager
-    async def take(self, key: Key, *, urgent: bool) -> AsyncIterator[None]:
-        """Wait for a slot and hold it in the context, for `LONGEST` seconds at most."""
-        await self._wait(key, urgent=urgent)
+    async def take(self, key: Key, priority: Priority) -> AsyncIterator[None]:
+        """Wait for a slot and hold it in the context, for `LONGEST` seconds at most unless there is congestion."""
+        await self._wait(key, priority)
+        loop = asyncio.get_running_loop()
+
+        def expire() -> None:
+            nonlocal timer
+            if self._congested():
+                timer = loop.call_later(LONGEST, expire)
+            else:
+                place.close()
+
         with ExitStack() as place:
             place.callback(self._pass_on)
-            timer = asyncio.get_running_loop().call_later(LONGEST, place.close)
+            timer = loop.call_later(LONGEST, expire)
             try:
                 yield
             finally:
                 timer.cancel()
 
     def hurry(self, key: Key) -> None:
-        """If `key` is waiting, move it to the queue of urgent reconciles."""
-        if (waiting := self._routine.pop(key, None)) is not None:
-            self._urgent[key] = waiting
+        """If `key` is waiting, move it to the queue of objects that have changed."""
+        for priority in (Priority.WAITING, Priority.ROUTINE):
+            if (waiting := self._queues[priority].pop(key, None)) is not None:
+                self._queues[Priority.CHANGED][key] = waiting
 
-    async def _wait(self, key: Key, *, urgent: bool) -> None:
+    async def _wait(self, key: Key, priority: Priority) -> None:
         if self._free:
             self._free -= 1
             return
         place = asyncio.get_running_loop().create_future()
-        (self._urgent if urgent else self._routine)[key] = place
+        self._queues[priority][key] = place
         try:
             await place
         except asyncio.CancelledError:
@@ -61,13 +84,12 @@ class Slots(Generic[Key]):
                 self._pass_on()
             raise
         finally:
-            self._urgent.pop(key, None)
-            self._routine.pop(key, None)
+            for queue in self._queues.values():
+                queue.pop(key, None)
 
     def _pass_on(self) -> None:
         """Give a free slot to the next waiting object."""
-        is_routine_turn = next(self._turns) == ROUTINE_TURN
-        for waiting in (self._routine, self._urgent) if is_routine_turn else (self._urgent, self._routine):
+        for waiting in (self._queues[next(self._turns)], *self._queues.values()):
             while waiting:
                 place = waiting.pop(next(iter(waiting)))
                 if not place.done():

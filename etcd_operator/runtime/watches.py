@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import json
 import ssl
 from typing import TYPE_CHECKING, Any
 
@@ -13,6 +14,7 @@ import kopf
 from etcd_operator.api import GROUP, VERSION
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.revert import is_open
+from etcd_operator.observe import parse
 from etcd_operator.resources.backup_job import BACKUP
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CLUSTER
@@ -20,6 +22,7 @@ from etcd_operator.resources.ownership import CLUSTER
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from etcd_operator.kube.port import Json
     from etcd_operator.runtime.workers import Workers
 
 
@@ -79,13 +82,14 @@ async def watch(
     ready: asyncio.Event,
     stop: asyncio.Event,
     backup_fields: str,
+    nodes: bool,
 ) -> None:
     """Watch `namespaces`, or all if there are none, until `stop` is set. Sets `ready` once the watches run.
 
-    `backup_fields` is the field selector for EtcdBackups.
+    `backup_fields` is the field selector for EtcdBackups. `nodes` is whether the operator may watch nodes.
     """
     await kopf.operator(
-        registry=_registry(workers),
+        registry=_registry(workers, nodes=nodes),
         settings=_kopf_settings(backup_fields),
         standalone=True,
         identity=identity,
@@ -101,7 +105,13 @@ def is_unfinished(backup: Mapping[str, Any]) -> bool:
     return (backup.get("status") or {}).get("phase") not in {BackupPhase.COMPLETE, BackupPhase.FAILED}
 
 
-def _registry(workers: Mapping[Kind, Workers]) -> kopf.OperatorRegistry:
+def node_state(body: Json) -> int:
+    """Return a hash of what plans need to know of a node. Its kubelet's regular reports don't change it."""
+    node = parse.node(body)
+    return hash((node.ready, node.since, node.cordoned, json.dumps((node.labels, node.taints), sort_keys=True)))
+
+
+def _registry(workers: Mapping[Kind, Workers], *, nodes: bool) -> kopf.OperatorRegistry:
     registry, logins = kopf.OperatorRegistry(), itertools.count()
 
     async def login(**kwargs: Any) -> kopf.AiohttpSession | None:
@@ -119,6 +129,8 @@ def _registry(workers: Mapping[Kind, Workers]) -> kopf.OperatorRegistry:
     kopf.on.event(GROUP, VERSION, "etcdclusters", registry=registry)(cluster_changed)
     for group, plural in WATCHED:
         kopf.on.event(group, "v1", plural, registry=registry)(object_changed)
+    if nodes:
+        _watch_nodes(registry, workers[Kind.CLUSTER])
     if Kind.BACKUP in workers:
         _watch_backups(registry, workers)
     if Kind.RESTORE in workers:
@@ -128,6 +140,21 @@ def _registry(workers: Mapping[Kind, Workers]) -> kopf.OperatorRegistry:
     if Kind.USER in workers:
         _watch_users(registry, workers)
     return registry
+
+
+def _watch_nodes(registry: kopf.OperatorRegistry, clusters: Workers) -> None:
+    known: dict[str, int] = {}
+
+    async def node_changed(event: kopf.RawEvent, **_: Any) -> None:
+        body: Json = dict(event["object"])
+        name = body["metadata"]["name"]
+        before = known.pop(name, None)
+        if event["type"] != "DELETED":
+            known[name] = node_state(body)
+        if known.get(name) != before:
+            clusters.wake_on_node(name, changed=event["type"] is not None or before is not None)
+
+    kopf.on.event("", "v1", "nodes", registry=registry)(node_changed)
 
 
 def _watch_backups(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Workers]) -> None:

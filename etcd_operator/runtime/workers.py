@@ -1,6 +1,6 @@
 """Runs one worker task per object, so that a slow object never delays another.
 
-A limited number of objects is reconciled at the same time. Objects that have changed get most turns.
+A limited number of objects is reconciled at the same time. Stable clusters are probed instead.
 """
 
 from __future__ import annotations
@@ -8,17 +8,17 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-import zlib
 from dataclasses import dataclass, field
 from math import inf
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 import structlog
 
 from etcd_operator.cancellation import cancellable, deadline, finish, stop
 from etcd_operator.kube.errors import KubeError, NotFound
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.runtime.slots import Slots
+from etcd_operator.runtime.intervals import MIN_INTERVAL, ROUTINE, Polling, until_probe, until_resync
+from etcd_operator.runtime.slots import Priority, Slots
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container
@@ -29,23 +29,8 @@ if TYPE_CHECKING:
 FIRST_RETRY, LAST_RETRY = 0.5, 15.0
 """The first and the longest delay after a failed reconcile, in seconds. The delay doubles in between."""
 
-MIN_INTERVAL = 0.1
-"""Minimum seconds between two reconciles.
-
-The events caused by the first one arrive in this time, and the next handles them all.
-"""
-
 RESYNC = 30.0
 """Default seconds between two lists of all objects, which make up for lost watch events."""
-
-ROUTINE = 5.0
-"""A reconcile that requests the next one after this many seconds or more has nothing to do."""
-
-BACKOFF_RATIO = 1 / 60
-"""An object that has waited without an event or a step sleeps for this share of that time, up to `ROUTINE`."""
-
-RESYNCS_PER_SECOND = 50.0
-"""The most routine reconciles per second, for all objects of a kind together."""
 
 Key = tuple[Kind, str, str]
 """Kind, namespace and name."""
@@ -67,18 +52,37 @@ class SupportsReconcile(Protocol):
         """Release all resources."""
 
 
+@runtime_checkable
+class SupportsProbe(Protocol):
+    """A reconciler that can find out cheaply whether a reconcile is needed."""
+
+    def start_probing(self, longest: float) -> float | None:
+        """Return for how many seconds probes can replace reconciles, up to `longest`; None if they can't.
+
+        Call it right after a reconcile.
+        """
+
+    async def probe(self) -> bool:
+        """Return whether nothing has changed since the last reconcile, apart from what watches report."""
+
+    def uses_node(self, name: str) -> bool:
+        """Return whether a change of this node may concern the object."""
+
+
 @dataclass(slots=True)
 class _Worker:
-    wake: asyncio.Event = field(default_factory=asyncio.Event)
-    urgent: bool = False
-    active_at: float = field(default_factory=lambda: asyncio.get_running_loop().time())
+    """`prober` is the reconciler if it supports probes, and `probing` has the task that runs them, if there is one."""
 
-    def stretched(self, delay: float) -> float:
-        """Return the delay that a reconcile has requested, or a longer one if the object has been waiting for long."""
-        now = asyncio.get_running_loop().time()
-        if not 0 < delay < ROUTINE:
-            self.active_at = now
-        return max(delay, min(ROUTINE, (now - self.active_at) * BACKOFF_RATIO))
+    wake: asyncio.Event = field(default_factory=asyncio.Event)
+    priority: Priority = Priority.ROUTINE
+    active_at: float = field(default_factory=lambda: asyncio.get_running_loop().time())
+    prober: SupportsProbe | None = None
+    probing: tuple[asyncio.Task[None], ...] = ()
+
+    async def stop_probing(self) -> None:
+        """End the probes."""
+        probing, self.probing = self.probing, ()
+        await stop(probing)
 
 
 class Workers:
@@ -115,10 +119,11 @@ class Workers:
         self._workers: dict[tuple[str, str], _Worker] = {}
         self._tasks: set[asyncio.Task[None]] = set()  # includes workers that are closing
         self._slots = Slots[Key]() if slots is None else slots
+        self._polling = Polling()
         self._leading = False
 
     def wake(self, namespace: str, name: str, *, changed: bool = True) -> None:
-        """Reconcile the object now. If it has `changed`, it is queued as urgent.
+        """Reconcile the object now. If it has `changed`, it comes before routine work.
 
         Does nothing while another replica leads.
         """
@@ -132,8 +137,14 @@ class Workers:
             task.add_done_callback(self._tasks.discard)
         worker.wake.set()
         if changed:
-            worker.urgent, worker.active_at = True, asyncio.get_running_loop().time()
+            worker.priority, worker.active_at = Priority.CHANGED, asyncio.get_running_loop().time()
             self._slots.hurry((self._kind, namespace, name))
+
+    def wake_on_node(self, node: str, *, changed: bool) -> None:
+        """Like `wake`, for all objects that may use this node."""
+        for key, worker in self._workers.items():
+            if worker.prober is not None and worker.prober.uses_node(node):
+                self.wake(*key, changed=changed)
 
     async def lead(self) -> None:
         """Run the workers until cancelled. All of them have stopped when this returns."""
@@ -178,21 +189,20 @@ class Workers:
     async def _run(self, namespace: str, name: str) -> None:
         structlog.contextvars.bind_contextvars(namespace=namespace, **{self._kind.name.lower(): name})
         reconciler = self._start(namespace, name)
-        pause = FIRST_RETRY
+        worker, pause = self._workers[namespace, name], FIRST_RETRY
+        wake, worker.prober = worker.wake, reconciler if isinstance(reconciler, SupportsProbe) else None
         try:
             while True:
-                worker = self._workers[namespace, name]
-                wake = worker.wake
                 try:
-                    async with self._slots.take((self._kind, namespace, name), urgent=worker.urgent):
+                    # Probes go on while a routine reconcile waits for a slot, which may take long in a large fleet.
+                    async with self._slots.take((self._kind, namespace, name), worker.priority):
+                        await worker.stop_probing()
                         wake.clear()
-                        worker.urgent = False
+                        worker.priority = Priority.ROUTINE
                         delay = await self._timed(reconciler, namespace)
                     if delay == inf and not wake.is_set():
                         return
-                    delay = worker.stretched(delay)
-                    worker.urgent = worker.urgent or delay < ROUTINE
-                    delay = self._spread(delay, name)
+                    delay = self._schedule((namespace, name), worker, delay)
                     pause = FIRST_RETRY
                 except NotFound:
                     if wake.is_set():
@@ -215,14 +225,37 @@ class Workers:
             self._workers.pop((namespace, name), None)
             if self._kind is Kind.CLUSTER and self._leading:
                 self._metrics.forget(namespace, name)
-            await finish(reconciler.close())
+            self._polling.forget((namespace, name))
+            await finish(_close(worker, reconciler))
 
-    def _spread(self, delay: float, name: str) -> float:
-        """Return the seconds until the next routine reconcile: longer with many clusters, and never the same."""
+    def _schedule(self, key: tuple[str, str], worker: _Worker, requested: float) -> float:
+        """Return the seconds until the next reconcile, and start the probes of a stable object."""
+        now = asyncio.get_running_loop().time()
+        if not 0 < requested < ROUTINE:
+            worker.active_at = now
+        longest = until_resync(key, now, clusters=len(self._workers))
+        if worker.prober is not None and (stable_for := worker.prober.start_probing(longest)) is not None:
+            worker.probing = (asyncio.create_task(self._probe(key, worker.prober), name=f"probes of {'/'.join(key)}"),)
+            self._polling.forget(key)
+            return stable_for
+        delay = self._polling.delay(key, requested, waited=now - worker.active_at)
         if delay < ROUTINE:
-            return delay
-        share = 0.75 + zlib.crc32(name.encode()) % 1000 / 2000
-        return max(delay, len(self._workers) / RESYNCS_PER_SECOND * share)
+            worker.priority = min(worker.priority, Priority.WAITING if requested else Priority.CHANGED)
+        return delay
+
+    async def _probe(self, key: tuple[str, str], prober: SupportsProbe) -> None:
+        """Probe until something has changed, and then wake the worker. Probes take no slot: they mostly wait."""
+        is_unchanged = True
+        while is_unchanged:
+            await asyncio.sleep(until_probe(key, asyncio.get_running_loop().time()))
+            try:
+                with cancellable():
+                    is_unchanged = await prober.probe()
+            except Exception:
+                log.exception("probe crashed")
+                is_unchanged = False
+            self._metrics.probes.labels("unchanged" if is_unchanged else "changed").inc()
+        self.wake(*key)
 
     async def _timed(self, reconciler: SupportsReconcile, namespace: str) -> float:
         started, outcome = time.perf_counter(), "failed"
@@ -234,3 +267,8 @@ class Workers:
         finally:
             self._metrics.reconciles.labels(namespace, reconciler.cluster, outcome).inc()
             self._metrics.reconcile_seconds.observe(time.perf_counter() - started)
+
+
+async def _close(worker: _Worker, reconciler: SupportsReconcile) -> None:
+    await worker.stop_probing()
+    await reconciler.close()

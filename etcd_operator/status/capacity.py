@@ -43,6 +43,11 @@ def small_volume(observed: Observation) -> str | None:
     return volume_warning(replace(spec, storage=replace(spec.storage, volume_bytes=smallest)))
 
 
+def is_almost_full(size: int, quota: int) -> bool:
+    """Return whether a database file of `size` bytes deserves a warning."""
+    return 100 * size >= ALMOST_FULL * quota
+
+
 def almost_full(observed: Observation) -> str | None:
     """Return a warning if a database has almost reached the quota with which its member runs.
 
@@ -50,7 +55,7 @@ def almost_full(observed: Observation) -> str | None:
     """
     for name, view in sorted(observed.etcd.views.items()):
         quota = admitted.quota(observed.pods[name].admitted) if name in observed.pods else None
-        if quota and not isinstance(view.status, Unknown) and 100 * view.status.db_size >= ALMOST_FULL * quota:
+        if quota and not isinstance(view.status, Unknown) and is_almost_full(view.status.db_size, quota):
             return (
                 f"the database has reached {ALMOST_FULL}% of the quota of {quantity(quota)}. When it is full, etcd "
                 "stops accepting writes. Delete keys, compact and defragment, or set a larger etcd.quota. If the "

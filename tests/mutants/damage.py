@@ -14,6 +14,11 @@ ALL = (
         ("no backup is pruned during a rollback", "if is_wrong and not job.ended", "if False"),
     ),
     *mutations(
+        "controllers/probe.py",
+        ("a probe notices a rollback", "any(each.revision < at_least for each in statuses) or ", ""),
+        ("a probe notices other members", " and {*listed.members} == {*before.members}", ""),
+    ),
+    *mutations(
         "observe/etcd.py",
         ("a list that may be from a rollback doesn't count", "replace(view, agreed=_or_unknown(again))", "view"),
     ),

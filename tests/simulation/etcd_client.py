@@ -89,6 +89,10 @@ class SimEtcdClient:
         process = next((one for one in view.processes.values() if f"{one.ip}:2379" == at.address), None)
         return process is not None and at.member not in self._unreached and view.reads_ok(process)
 
+    def doubts_connections(self) -> bool:
+        """See `EtcdClient.doubts_connections`."""
+        return False
+
     async def connection_problem(self, at: Endpoint, *, within: float) -> str | None:  # noqa: ARG002
         """See `EtcdClient.connection_problem`. Every simulated call makes a new connection."""
         return None

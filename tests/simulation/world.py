@@ -1,8 +1,8 @@
 """The whole world of one EtcdCluster: Kubernetes, nodes, etcd, an application and the operator, in virtual time.
 
 It advances by ticks of one second. In each, the next event of the scenario happens if it is due, the operator
-reconciles once, and everything else takes one step. Nothing is random and nothing waits, so a run can be repeated, and
-continued differently from any of its moments.
+reconciles once or probes each member, and everything else takes one step. Nothing is random and nothing waits, so a run
+can be repeated, and continued differently from any of its moments.
 """
 
 from __future__ import annotations
@@ -26,7 +26,9 @@ from etcd_operator.resources.secret import CA_BUNDLE, CERTIFICATE, ENDPOINTS, KE
 from etcd_operator.runtime.backoff import LAST_RETRY
 from etcd_operator.runtime.calls import Calls
 from etcd_operator.runtime.events import Recorder
+from etcd_operator.runtime.intervals import LONGEST_RESYNC, PROBE_EVERY
 from etcd_operator.runtime.lease import MAX_BYTES
+from etcd_operator.runtime.maintenance_limit import MaintenanceLimit
 from etcd_operator.runtime.metrics import Metrics
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
 from tests.simulation import (
@@ -48,6 +50,7 @@ from tests.simulation.kube_client import SimKube
 from tests.simulation.kubernetes import NEVER_REMOVED, ApiServer, secret_data
 from tests.simulation.lineage import Lineage, followed, recreated
 from tests.simulation.nodes import Nodes
+from tests.simulation.probes import Probing, inputs
 from tests.simulation.scenario import NAME, NAMESPACE
 from tests.simulation.storage import STANDARD, storage_class
 from tests.simulation.wire import Connection, Crashed, Disturbance
@@ -76,6 +79,7 @@ LEASE = 10.0
 
 _START_CHECK = OperatorImage("example.com/etcd-operator:1", "IfNotPresent", ())
 _METRICS = Metrics()
+_OTHER_CLUSTER = {("other", "other"): datetime.max.replace(tzinfo=UTC)}
 
 
 def _memory(lease: str) -> LastKnownState:
@@ -161,6 +165,8 @@ class World:
     requeue_after: float = 0.0
     lease: str = "{}"
     set_back: timedelta = timedelta()
+    probing: Probing | None = None
+    others_restart: bool = False
     replicas_when_restored: int = 2
     copies: Mapping[str, DataDirectory] = field(default_factory=dict, repr=False)
     statuses: tuple[Json, ...] = field(default=(), repr=False)
@@ -296,7 +302,7 @@ class World:
 
     def restart_operator(self) -> None:
         """Start a new process, which remembers nothing."""
-        self.operator = None
+        self.operator, self.probing = None, None
 
     def _pause(self) -> timedelta:
         """Return how long nothing happens. The pause grows while nothing changes."""
@@ -313,6 +319,7 @@ class World:
             self.phase += 1
 
     def _reconcile(self, fate: Disturbance) -> None:
+        is_quiet = self._skip_to_resync(fate)
         self.observed = self.server.copy()
         wire = Connection(fate, self._on_send)
         kube, client = SimKube(self.server, wire), SimEtcdClient(self.etcd, wire, unreached=self.unreachable)
@@ -354,11 +361,13 @@ class World:
             source=replace(self.operator.source),
             stream=replace(self.operator.stream, ask=self._ask_streamer),
             _events=Calls(),
+            _baseline=copy(self.operator._baseline),  # noqa: SLF001
+            limit=MaintenanceLimit(1, _working={**_OTHER_CLUSTER}) if self.others_restart else MaintenanceLimit(),
             memory=_memory(fate.lease) if fate.frozen else _copy(self.operator.memory),
         )
         self.requeue_after, self.stale_kinds = 0.0, frozenset(fate.stale)
         try:
-            self.requeue_after = self.run.run_until_complete(operator.reconcile())
+            self.requeue_after = self.run.run_until_complete(self._probe_or_reconcile(operator, is_quiet=is_quiet))
         except Crashed:
             self.tell("the operator crashed")
             self.restart_operator()
@@ -380,6 +389,31 @@ class World:
         if self._violated is not None:
             raise self._violated
         self.calls = tuple(wire.sent)
+
+    def _skip_to_resync(self, fate: Disturbance) -> bool:
+        """Return whether the operator only probes. If it can't see a change that way, time passes until it can."""
+        probing = self.probing
+        if probing is None or self.operator is None or fate != Disturbance():
+            return False
+        watched, unwatched, users = inputs(self, self.server)
+        if watched != probing.watched:
+            return False
+        if unwatched != probing.unwatched or (users and users != probing.users):
+            self.server.now = max(self.server.now, probing.until - self.set_back)
+        return self.server.now + self.set_back < probing.until
+
+    async def _probe_or_reconcile(self, operator: ClusterReconciler, *, is_quiet: bool) -> float:
+        """Do what the operator's worker does. A tick has enough probes to get the member list from each member."""
+        if is_quiet and all([await operator.probe() for _ in range(len(self.members) + 1)]):
+            return PROBE_EVERY
+        self.probing = None
+        delay = await operator.reconcile()
+        # After an outdated read, the events of the missed changes are still to come.
+        if (seconds := operator.start_probing(LONGEST_RESYNC)) is not None and not self.stale_kinds:
+            self.operator = operator
+            until = self.server.now + self.set_back + timedelta(seconds=seconds)
+            self.probing = Probing(until, *inputs(self, self.observed))
+        return delay
 
     async def _ask_streamer(self, _: str) -> Json:
         return streamer.answer(self.nodes)

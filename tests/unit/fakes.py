@@ -223,6 +223,10 @@ class FakeEtcd:
         self.asked_at_metrics_port.append(at.member)
         return at.member in self.serving_reads
 
+    def doubts_connections(self) -> bool:
+        """See `EtcdClient.doubts_connections`."""
+        return False
+
     async def connection_problem(self, at: Endpoint, *, within: float) -> str | None:
         """See `EtcdClient.connection_problem`."""
         assert within > 0

@@ -45,7 +45,7 @@ rules:
   # zones. Nodes have no namespace, so this is only in the ClusterRole.
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [get, list]
+    verbs: [get, list, watch]
   # Whether volumes can be expanded. Without this permission, the operator tries it, and reports the API server's error.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]

@@ -47,7 +47,7 @@ NEEDED = [
     ("list", "endpointslices", "shop"),
     ("list", "events", "shop"),
     ("create", "events.k8s.io/events", "shop"),
-    *((verb, "nodes", "") for verb in ("get", "list")),
+    *((verb, "nodes", "") for verb in ("get", "list", "watch")),
     ("create", "leases", NAMESPACE),
     *((verb, "leases/=etcd-operator", NAMESPACE) for verb in ("get", "patch")),
 ]

@@ -82,10 +82,17 @@ def others_start(cluster):
     cluster.world.nodes.stalled = frozenset()
 
 
+@action(True, False)
+def other_clusters_restart(cluster, do):
+    """Other clusters use up the operator's limit on defragmentations and rotations, or have finished."""
+    cluster.world.others_restart = do
+
+
 @action()
 def heal(cluster):
     """Every fault ends that can end by itself. What is lost, damaged or put back stays so."""
     world = cluster.world
+    world.others_restart = False
     for event in (
         events.every_node_on,
         events.resume_pods,

@@ -156,6 +156,7 @@ class Cluster:
             truthful.says_what_waits(world)
             streams.check_at_rest(world)
             self.witness.check_at_rest(world)
+            truthful.probes_miss_nothing(world)
 
     def recover(self):
         """End all faults, and let a user follow the status. The cluster must become healthy, or say why it can't."""

@@ -6,21 +6,26 @@
 | S2 | a request that waits says so: a rotation, a defragmentation, a restore, another size, version or volume |
 | S3 | the reason of each blocker is true (reasons.py) |
 | S4 | without a blocker, the cluster ends as specified |
+| S5 | where the operator only probes, a reconcile would change neither the status nor anything else |
 """
 
 import json
+from dataclasses import replace
+from datetime import timedelta
 
 from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.api.conditions import BlockReason
+from etcd_operator.controllers.probe import PRECISION
 from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import DEFRAGMENT, REPLACE
+from etcd_operator.resources.secret import MINIMUM_REVISION
 from tests.simulation import auth_invariants, invariants, outcomes, rotations, streams, tls_modes
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import is_ready, require
 from tests.simulation.kube_client import Call
 from tests.simulation.kubernetes import merged, secret_data
-from tests.simulation.scenario import NAME, NAMESPACE
+from tests.simulation.scenario import NAME, NAMESPACE, nothing
 from tests.simulation.walk import truth
 
 _STOP_EVERYTHING = {
@@ -54,6 +59,18 @@ def is_green_only_if_true(world, status):
     if said["Degraded"] == "False":
         unhealthy = sorted(known.voters - known.healthy - {*status["membership"].get("joining", ())})
         require(world, not unhealthy, f"S1: not Degraded, but {unhealthy} don't serve")
+
+
+def probes_miss_nothing(world):
+    """Reconcile a copy of the world. Only the hourly minimum revision in a member's Secret waits for the resync."""
+    if world.probing is None or world.server.now + world.set_back >= world.probing.until - timedelta(seconds=PRECISION):
+        return
+    other = replace(
+        world.copy(), probing=None, scenario=replace(world.scenario, always=nothing, each_call=lambda *_: None)
+    )
+    other.tick()
+    is_routine = any(MINIMUM_REVISION in getattr(call, "body", {}).get("data", {}) for call in other.calls)
+    require(world, is_routine or not other.calls, f"S5: the probes have missed: {'; '.join(map(str, other.calls))}")
 
 
 def says_what_waits(world):

@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from etcd_operator.kube.client import DEAD_AFTER, READ_TIMEOUT, WRITE_TIMEOUT, KubeClient, open_socket
+from etcd_operator.kube.client import DEAD_AFTER, READ_CONNECTIONS, READ_TIMEOUT, WRITE_TIMEOUT, KubeClient, open_socket
 from etcd_operator.kube.errors import Unreachable
 from etcd_operator.resources.kinds import Kind
 from tests.unit.virtual_time import now, run
@@ -47,5 +47,18 @@ def test_reads_and_writes_have_their_own_connections_and_timeouts() -> None:
             await kube.create(Kind.SERVICE, "shop", {})
         assert now() == READ_TIMEOUT + WRITE_TIMEOUT
         assert (reads.call_api.call_count, writes.call_api.call_count) == (1, 1)
+
+    run(scenario())
+
+
+def test_the_timeout_of_a_read_begins_when_it_gets_a_connection():
+    async def scenario():
+        kube = KubeClient(unresponsive_api(), on_call=lambda *_: None)
+        reads = (kube.get(Kind.SERVICE, "shop", "orders") for _ in range(READ_CONNECTIONS + 1))
+        failures = asyncio.gather(*reads, return_exceptions=True)
+        await asyncio.sleep(1)
+        assert kube.is_congested()
+        await failures
+        assert (now(), kube.is_congested()) == (2 * READ_TIMEOUT, False)
 
     run(scenario())

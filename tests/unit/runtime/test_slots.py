@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from etcd_operator.runtime.slots import LONGEST, Slots
+from etcd_operator.runtime.slots import LONGEST, Priority, Slots
 from tests.unit.virtual_time import now, run
 
 
@@ -16,14 +16,14 @@ class Race:
         self.began: list[str] = []
         self.tasks: dict[str, asyncio.Task[None]] = {}
 
-    async def start(self, *names: str, lasting: float, urgent: bool = False) -> None:
+    async def start(self, *names: str, lasting: float, priority: Priority = Priority.ROUTINE) -> None:
         """Start tasks that queue up in this order."""
         for name in names:
-            self.tasks[name] = asyncio.create_task(self._run(name, lasting, urgent=urgent))
+            self.tasks[name] = asyncio.create_task(self._run(name, lasting, priority))
         await asyncio.sleep(0)
 
-    async def _run(self, name: str, lasting: float, *, urgent: bool) -> None:
-        async with self.slots.take(name, urgent=urgent):
+    async def _run(self, name: str, lasting: float, priority: Priority) -> None:
+        async with self.slots.take(name, priority):
             self.began.append(name)
             await asyncio.sleep(lasting)
 
@@ -48,7 +48,7 @@ def test_changed_objects_go_before_routine_reconciles() -> None:
     async def scenario() -> None:
         race = Race(1)
         await race.start("running", "routine", "changes later", lasting=0.5)
-        await race.start("changed", lasting=0.5, urgent=True)
+        await race.start("changed", lasting=0.5, priority=Priority.CHANGED)
         race.slots.hurry("changes later")
         race.slots.hurry("running")
         await race.ends()
@@ -57,13 +57,14 @@ def test_changed_objects_go_before_routine_reconciles() -> None:
     run(scenario())
 
 
-def test_routine_reconciles_get_every_third_turn() -> None:
+def test_no_queue_starves() -> None:
     async def scenario() -> None:
         race = Race(1)
         await race.start("running", "x", "y", lasting=0.5)
-        await race.start(*"abcde", lasting=0.5, urgent=True)
+        await race.start(*"abcde", lasting=0.5, priority=Priority.CHANGED)
+        await race.start("1", "2", lasting=0.5, priority=Priority.WAITING)
         await race.ends()
-        assert "".join(race.began[1:]) == "abxcdye"
+        assert "".join(race.began[1:]) == "abxc1yde2"
 
     run(scenario())
 
@@ -93,5 +94,19 @@ def test_the_slot_of_a_cancelled_task_goes_to_the_next_one() -> None:
         race.tasks["cancelled with its slot"].cancel()
         await race.ends()
         assert race.began[-1] == "last"
+
+    run(scenario())
+
+
+def test_a_slow_task_keeps_its_slot_while_the_api_server_is_congested():
+    async def scenario():
+        race = Race(1)
+        race.slots = Slots[str](1, congested=lambda: now() < 10)
+        await race.start("slow", "next", lasting=60)
+        await asyncio.sleep(9)
+        assert race.began == ["slow"]
+        await asyncio.sleep(1 + LONGEST)
+        assert race.began == ["slow", "next"]
+        await race.ends()
 
     run(scenario())

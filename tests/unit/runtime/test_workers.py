@@ -14,9 +14,10 @@ from structlog.testing import capture_logs
 
 from etcd_operator.kube.errors import Conflict, KubeError, NotFound, ServerFailed, Unreachable
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.runtime.intervals import ROUTINE
 from etcd_operator.runtime.metrics import Metrics
 from etcd_operator.runtime.slots import AT_A_TIME
-from etcd_operator.runtime.workers import LAST_RETRY, RESYNC, ROUTINE, Workers
+from etcd_operator.runtime.workers import LAST_RETRY, RESYNC, Workers
 from tests.builders import cluster_json
 from tests.unit.fakes import FakeKube
 from tests.unit.virtual_time import now, run
@@ -468,7 +469,7 @@ MANY = 1000
 COST = 0.012
 """Seconds of CPU time for one reconcile of a stable cluster."""
 
-LONGEST_WAIT = 30.0
+LONGEST_WAIT = 65.0
 
 
 class ManyClusters:
@@ -514,11 +515,11 @@ class _StableCluster:
         """Do nothing."""
 
 
-def test_1000_stable_clusters_are_reconciled_in_time_and_a_changed_one_at_once() -> None:
+def test_1000_clusters_without_probes_are_reconciled_in_time_and_a_changed_one_at_once() -> None:
     async def scenario() -> None:
         busy, waits = ManyClusters(), list[float]()
         leading = asyncio.create_task(busy.workers.lead())
-        for _ in range(16):
+        for _ in range(20):
             await asyncio.sleep(3.3)
             moment = now()
             busy.workers.wake("shop", "orders-7")
