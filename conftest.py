@@ -15,6 +15,7 @@ FAILED = pytest.StashKey[bool]()
 
 SLOW_FILES = (
     "tests/integration/test_operator_process.py",
+    "tests/integration/test_fleet.py",
     "tests/integration/test_local_cluster.py",
     "tests/integration/backup/test_stream_faults.py",
     "tests/integration/backup/test_stream_exactness.py",

@@ -27,6 +27,7 @@ from e2e.bench import (
     stream,
 )
 from e2e.bench.backups import LocalScenario
+from e2e.bench.fleet import scenario as fleet
 from e2e.bench.harness import Bench, Scenario
 from e2e.bench.results import NotMeasuredError, missed
 from e2e.cluster import ExistingClusterError, LocalClusterError
@@ -36,6 +37,7 @@ from e2e.support.kube import KubeError
 SCENARIOS: dict[str, Scenario | LocalScenario] = {
     "create": create.SCENARIO,
     "idle": idle.SCENARIO,
+    "fleet": fleet.SCENARIO,
     "scale-out": scale.SCALE_OUT,
     "scale-in": scale.SCALE_IN,
     "one-to-three": scale.ONE_TO_THREE,

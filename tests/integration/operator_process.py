@@ -46,13 +46,22 @@ class OperatorProcess:
     port: int
 
     @classmethod
-    def started(cls, server: ApiServer, directory: Path, *, lease_namespace: str, namespaces: tuple[str, ...]) -> Self:
+    def started(
+        cls,
+        server: ApiServer,
+        directory: Path,
+        *,
+        lease_namespace: str,
+        namespaces: tuple[str, ...],
+        flags: tuple[str, ...] = (),
+    ) -> Self:
         """Start a replica with the administrator's credentials."""
         (port,) = free_ports(1)
         command = [
             *(sys.executable, "-m", "etcd_operator", "run", "--start-check-image=example.com/etcd-operator:1"),
             *(f"--lease-namespace={lease_namespace}", f"--http-port={port}"),
             *(f"--namespace={namespace}" for namespace in namespaces),
+            *flags,
         ]
         log = directory / f"operator-{port}.log"
         environment = {name: value for name, value in os.environ.items() if not name.startswith("KUBERNETES_")}
@@ -111,10 +120,17 @@ class OperatorProcess:
 
 @contextmanager
 def operator(
-    server: ApiServer, directory: Path, *, lease_namespace: str = "default", namespaces: tuple[str, ...] = ()
+    server: ApiServer,
+    directory: Path,
+    *,
+    lease_namespace: str = "default",
+    namespaces: tuple[str, ...] = (),
+    flags: tuple[str, ...] = (),
 ) -> Iterator[OperatorProcess]:
     """Run a replica. It is ready inside the context, and is killed at the end."""
-    replica = OperatorProcess.started(server, directory, lease_namespace=lease_namespace, namespaces=namespaces)
+    replica = OperatorProcess.started(
+        server, directory, lease_namespace=lease_namespace, namespaces=namespaces, flags=flags
+    )
     try:
         eventually(lambda: replica.ready() or not replica.running, what="the operator is ready")
         assert replica.running, replica.log.read_text()[-2000:]
