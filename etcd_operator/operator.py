@@ -32,7 +32,7 @@ from etcd_operator.observe.in_place import is_wanted
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.events import Recorder
 from etcd_operator.runtime.http import serve
-from etcd_operator.runtime.leading import exit_if_slow, lead
+from etcd_operator.runtime.leading import SupportsLead, exit_if_slow, lead
 from etcd_operator.runtime.lease import Leadership
 from etcd_operator.runtime.lease_thread import LeaseThread
 from etcd_operator.runtime.maintenance_limit import DEFAULT_LIMIT, LimitLoader, MaintenanceLimit
@@ -101,7 +101,7 @@ async def run(settings: Settings) -> None:
             for kind in (Kind.BACKUP, Kind.RESTORE, Kind.REVERT, Kind.USER):
                 if not await _is_defined(kube, settings, kind):
                     del workers[kind]
-            work = (LimitLoader(limit, kube, settings.namespaces), *workers.values())
+            work: list[SupportsLead] = [LimitLoader(limit, kube, settings.namespaces), *workers.values()]
             leading = asyncio.create_task(lead(lease, work, metrics), name="leadership")
             signalled = asyncio.create_task(_signalled(watching), name="stop")
             watches = asyncio.create_task(

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from e2e.cluster import binaries
 from e2e.support.adoptions import adopt, awaits, finish, follow_advice
 from e2e.support.backups import back_up
 from e2e.support.clusters import VERSION, EtcdCluster
@@ -108,7 +109,8 @@ def test_a_cluster_of_the_operator_moves_to_another_namespace(orders, namespaces
             assert (etcd.get("order"), etcd.put("order", "new") > revision) == ("kept", True)
 
 
-def test_a_cancelled_adoption_leaves_the_source_as_it_was(kube, namespace, tmp_path):
+def test_a_cancelled_adoption_leaves_the_source_as_it_was(kube, namespace, tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(binaries.ensure("etcdctl").parent), prepend=":")
     source = Source(kube, namespace, tokens="simple").start()
     with _in_use(source, tmp_path) as application:
         before = _listed(application), _objects(source)

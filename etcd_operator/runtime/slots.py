@@ -49,6 +49,7 @@ class Slots(Generic[Key]):
         """Wait for a slot and hold it in the context, for `LONGEST` seconds at most unless there is congestion."""
         await self._wait(key, priority)
         loop = asyncio.get_running_loop()
+        timer: asyncio.TimerHandle
 
         def expire() -> None:
             nonlocal timer

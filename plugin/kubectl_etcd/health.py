@@ -83,7 +83,8 @@ class Health(NamedTuple):
     @property
     def healthy(self) -> int:
         """The number of healthy voters, including old ones."""
-        return sum(each.healthy for each in self.voters) + sum(each["state"] == "Healthy" for each in self.old_voters)
+        old = [each for each in self.old_voters if each["state"] == "Healthy"]
+        return sum(each.healthy for each in self.voters) + len(old)
 
     @property
     def has_quorum(self) -> bool | None:

@@ -65,14 +65,16 @@ def name(path):
 def dry_run(apiserver):
     """A function that tries to create an object, and returns what the API server would store."""
     install_definitions(apiserver, ROOT)
-    apiserver.request("POST", "/api/v1/namespaces", {"metadata": {"name": "examples"}})
+    created = apiserver.request("POST", "/api/v1/namespaces", {"metadata": {"generateName": "examples-"}})
+    namespace = created["metadata"]["name"]
 
     def create(manifest):
         version = manifest["apiVersion"]
         api = f"/apis/{version}" if "/" in version else f"/api/{version}"
         plural = re.sub("y$", "ie", manifest["kind"].lower()) + "s"
-        body = manifest | {"metadata": manifest["metadata"] | {"namespace": "examples"}}
-        return apiserver.request("POST", f"{api}/namespaces/examples/{plural}?dryRun=All&fieldValidation=Strict", body)
+        body = manifest | {"metadata": manifest["metadata"] | {"namespace": namespace}}
+        path = f"{api}/namespaces/{namespace}/{plural}"
+        return apiserver.request("POST", f"{path}?dryRun=All&fieldValidation=Strict", body)
 
     return create
 
