@@ -374,9 +374,16 @@ def _restarts(status):
 
 
 def _secrets(cluster):
-    """Return the version of each Secret but the operator's own: that of 35b41e2 is issued again, for the user root."""
-    secrets = (each["metadata"] for each in cluster.owned(Kind.SECRET))
-    return {each["name"]: each["resourceVersion"] for each in secrets if each["name"] != f"{cluster.name}-operator"}
+    """Return the content of each Secret but the operator's own: that of 35b41e2 is issued again, for the user root.
+
+    The minimum revision is left out, because either operator raises it after its first comparison of the hashes.
+    """
+    return {
+        (each["metadata"]["name"], each["metadata"]["uid"], key): value
+        for each in cluster.owned(Kind.SECRET)
+        for key, value in each["data"].items()
+        if each["metadata"]["name"] != f"{cluster.name}-operator" and not key.startswith("minimum-revision")
+    }
 
 
 def _ready_endpoints(endpoint_slice):
