@@ -20,7 +20,7 @@ MAIN = (
     "a node is permanently off",
     "certificates are renewed",
     "upgrade from 3.6 to 3.7",
-    "restored with 3 members",
+    "restored with 1 members",
     "restored from volumes after 2 of 3 members are lost by claim",
     "2 of 3 volumes are put back",
     "a damaged leader is replaced",

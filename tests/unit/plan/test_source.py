@@ -40,7 +40,11 @@ def verdict(world):
 
 @pytest.mark.parametrize("old", [Source(), SIMPLE, SIGNED, SECURE], ids=repr)
 def test_a_source_that_fits_the_spec_passes(old):
-    assert PASSES in verdict(world_with(old))
+    world = world_with(old)
+    observe(world)
+    _, plan = observe(world)
+    assert PASSES in plan.message
+    assert plan.blocked == ()
 
 
 @pytest.mark.parametrize(
