@@ -92,9 +92,10 @@ def stand(fleet, tmp_path):
 def test_neither_foreign_pods_nor_the_finished_backups_of_all_clusters_are_loaded(stand):
     stand.reports_a_failure(0)
     assert not any(b'"web-' in body for _, body in stand.proxy.passed)
-    of_all = [body for url, body in stand.proxy.passed if "v1alpha1/etcdbackups" in url]
+    of_all = [(url, body) for url, body in stand.proxy.passed if "v1alpha1/etcdbackups" in url]
     assert of_all
-    assert not any(b"Complete" in body for body in of_all)
+    # At its start, the operator asks for one backup to find out whether the CRD is installed.
+    assert all(url.endswith("limit=1") for url, body in of_all if b"Complete" in body)
 
 
 def test_changes_and_failures_are_noticed_while_watches_are_silent(stand):
