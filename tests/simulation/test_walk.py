@@ -36,6 +36,11 @@ def test_a_cluster_that_was_restored_with_one_member_grows_like_any_other():
     assert not run(History({"auth": True, "pace": 3, "accepts_loss": True}, (*loss, *resizes))).failure
 
 
+def test_the_offered_restore_inspects_the_kept_volume_of_a_former_learner():
+    rollback = (("copy",), ("replicas", 3), ("wait", 8), ("put back", 2), ("settle",), ("accept",))
+    assert not run(History({"replicas": 1}, (*rollback, ("lose", 0)))).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

@@ -65,9 +65,14 @@ def earlier_cluster_id(observed: Observation) -> str | None:
 
 
 def source_claims(state: ClusterState, source: VolumeSource) -> dict[str, Claim]:
-    """Return the claims that may have a WAL of the source cluster. A joining member's claim may lack the label."""
+    """Return the claims that may have a WAL of the source cluster.
+
+    A joining member's claim may lack the label, also if it is kept after that member was given up.
+    """
     record, claims = state.record, {**state.observed.kept_claims, **state.observed.claims}
-    members = record.all_members if record.cluster_id == source.cluster_id else ()
+    kept = (each.member for each in record.pending_cleanup if each.retain_volume and each.member in claims)
+    unlabelled = (name for name in kept if CLUSTER_ID not in claims[name].meta.labels)
+    members = (*record.all_members, *unlabelled) if record.cluster_id == source.cluster_id else ()
     if source.claim_name is not None:
         return {name: claim for name, claim in claims.items() if name == source.claim_name}
     return {
