@@ -47,7 +47,6 @@ from etcd_operator.plan.planner import plan, with_choices
 from etcd_operator.plan.unsaved import repair
 from etcd_operator.resources.ca_change import Move, Start
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.merge_patch import merge_patch
 from etcd_operator.runtime import events
 from etcd_operator.runtime.maintenance_limit import MaintenanceLimit
 from etcd_operator.runtime.reconcile import Decision, Reconciler
@@ -72,13 +71,13 @@ def _entropy() -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class _Stable:
-    """A reconcile that had nothing to do. It `is_final` if it has used no cache, and hasn't changed the `status`."""
+    """A reconcile that had nothing to do. It `is_fresh` if it has used no cache."""
 
     observed: Observation
     status: Json
     timer: float
     queued: bool
-    is_final: bool
+    is_fresh: bool
 
 
 @dataclass(kw_only=True)
@@ -146,7 +145,7 @@ class ClusterReconciler(Reconciler["Observation"]):
             return None
         self._nodes, self._backups, self._has_caches = Nodes(), Backups(), False
         self.users.expire()
-        if not stable.is_final:
+        if not stable.is_fresh or self._status.has_changed:
             return None
         self._baseline = Baseline.of(stable.observed, stable.timer, queued=stable.queued)
         seconds = unchanged_for(stable.observed, longest, lambda later: self._status_at(later) == stable.status)
@@ -231,11 +230,9 @@ class ClusterReconciler(Reconciler["Observation"]):
         def status(blocked: tuple[Blocker, ...]) -> Json:
             built = document.build(observed, decision, blocked=blocked, memory=self.memory)
             self.limit.update(key, built, observed.at, queued=decision.queued, rotates=rotates)
-            whole = format1.document(stored, built | image)
             if not blocked and is_stable(observed, decision):
-                is_final = not self._has_caches and not merge_patch(stored.cluster.status, whole)
-                self._stable = _Stable(observed, built, self._observed_at, decision.queued, is_final)
-            return whole
+                self._stable = _Stable(observed, built, self._observed_at, decision.queued, not self._has_caches)
+            return format1.document(stored, built | image)
 
         return Decision(
             meta=observed.cluster.meta,

@@ -35,6 +35,9 @@ DEADLINE = 1.0
 
 LIST_EVERY = 6
 
+QUICK_ELECTION_MS = 1000
+"""With a longer election timeout, members may still name their leader in the first probe after the quorum is lost."""
+
 PRECISION = 2.0
 """Seconds by which the reconcile for something that becomes due may be late."""
 
@@ -51,8 +54,9 @@ def is_stable(observed: Observation, plan: Plan) -> bool:
     adoption = cluster.record.adoption
     if (adoption is not None and adoption.phase is not AdoptionPhase.COMPLETE) or cluster.spec.tls_stage.is_changing:
         return False
-    reads = (observed.backups, observed.backup_store, observed.restores, observed.users, observed.auth)
-    if any(isinstance(each, Unknown) for each in (*reads, observed.policies)):
+    reads = (observed.backups, observed.backup_store, observed.restores, observed.users, observed.policies)
+    auth = observed.auth if cluster.spec.replicas else None  # only running members can be asked for their users
+    if any(isinstance(each, Unknown) for each in (*reads, auth)):
         return False
     if stream is not None and stream.report is None and (stream.pod is not None or cluster.spec.replicas):
         return False
@@ -104,6 +108,7 @@ class Baseline:
     timer: float
     queued: bool
     _expected: tuple[object, ...]
+    _list_every: int
     _revisions: Sequence[int] = ()
     _unlisted: int = 0
     _turn: int = 0
@@ -121,7 +126,8 @@ class Baseline:
             stream=observed.stream,
             revision_unsaved=observed.revision_unsaved,
         )
-        return cls(kept, quotas, timer, queued, tuple(_relevant(kept, quotas)))
+        list_every = LIST_EVERY if tuning(spec).election_timeout_ms <= QUICK_ELECTION_MS else 1
+        return cls(kept, quotas, timer, queued, tuple(_relevant(kept, quotas)), list_every)
 
     async def ask(self, etcd: EtcdClient, at_least: int) -> dict[str, MemberView] | None:
         """Return the members' answers; None if one is missing, has another member list, or a revision below `at_least`.
@@ -142,7 +148,7 @@ class Baseline:
         before, self._revisions = self._revisions, [each.revision for each in statuses]
         self._unlisted += 1
         has_writes = len(before) == len(statuses) and all(map(operator.lt, before, self._revisions))
-        if not statuses or (has_writes and self._unlisted < LIST_EVERY):
+        if not statuses or (has_writes and self._unlisted < self._list_every):
             return True
         views, endpoints = self.observed.etcd.views, self.observed.etcd.endpoints
         self._unlisted, self._turn = 0, (self._turn + 1) % len(views)

@@ -61,6 +61,8 @@ class Polling:
     def delay(self, key: Key, requested: float, *, waited: float) -> float:
         """Return the time until the next reconcile of an object that has `waited` without an event or a step."""
         self.forget(key)
+        if requested >= LONGEST_RESYNC:
+            return requested
         delay = max(requested, min(ROUTINE, waited * BACKOFF_RATIO))
         if delay >= ROUTINE:
             self._routine.add(key)

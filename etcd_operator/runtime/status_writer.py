@@ -28,8 +28,12 @@ log = structlog.get_logger()
 
 @dataclass(slots=True)
 class StatusWriter:
-    """Saves the status of one object, with backoff on failure. Times are seconds of one monotonic clock."""
+    """Saves the status of one object, with backoff on failure. Times are seconds of one monotonic clock.
 
+    `has_changed` is whether the last save has changed the object. It hasn't if an older CRD drops all that is new.
+    """
+
+    has_changed: bool = False
     _backoff: Backoff = field(default_factory=Backoff)
     _calls: Calls[tuple[str, str], bool] = field(default_factory=Calls)
 
@@ -59,6 +63,7 @@ class StatusWriter:
         self._calls.ended()
         if self._calls:
             return False
+        self.has_changed = bool(changes)
         if not changes:
             self._backoff.done(_SAVE)
             return True
@@ -77,7 +82,7 @@ class StatusWriter:
     ) -> bool:
         held, since = Precondition(meta.uid, meta.resource_version), timer()
         try:
-            await kube.patch(kind, namespace, meta.name, {"status": changes}, precondition=held, status=True)
+            saved = await kube.patch(kind, namespace, meta.name, {"status": changes}, precondition=held, status=True)
         except (Refused, ServerFailed, Unreachable) as error:
             log.warning("the status can't be saved", error=error.message)
             if isinstance(error, Refused):
@@ -88,5 +93,6 @@ class StatusWriter:
                 block = Blocker("save", BlockReason.API_SERVER, error.message)
                 self._backoff.failed(_SAVE, block, timer(), since=since, retry_after=error.retry_after)
             return False
+        self.has_changed = saved["metadata"]["resourceVersion"] != meta.resource_version
         self._backoff.done(_SAVE)
         return True

@@ -204,10 +204,24 @@ def _watch_users(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Workers
         _wake(workers, Kind.CLUSTER, namespace, body.get("spec", {}).get("clusterName"), event)
         _wake(workers, Kind.USER, namespace, name, event)
 
-    async def users_synced(namespace: str | None, status: kopf.Status, event: kopf.RawEvent, **_: Any) -> None:
-        for user in status.get("auth", {}).get("users", ()):
-            _wake(workers, Kind.USER, namespace, user["name"], event)
+    listed: dict[tuple[str | None, str | None], set[str]] = {}
 
+    async def users_synced(
+        namespace: str | None, name: str | None, status: kopf.Status, event: kopf.RawEvent, **_: Any
+    ) -> None:
+        """A user that the cluster's status no longer lists isn't ready."""
+        users = {user["name"] for user in status.get("auth", {}).get("users", ())}
+        for user in users | listed.pop((namespace, name), set()):
+            _wake(workers, Kind.USER, namespace, user, event)
+        if users and event["type"] != "DELETED":
+            listed[namespace, name] = users
+
+    def cluster_gone(namespace: str, name: str) -> None:
+        """A watch that has expired doesn't report the deletions that it has missed."""
+        for user in listed.pop((namespace, name), ()):
+            workers[Kind.USER].wake(namespace, user)
+
+    workers[Kind.CLUSTER].on_gone = cluster_gone
     kopf.on.event(GROUP, VERSION, "etcdusers", registry=registry)(user_changed)
     kopf.on.event(GROUP, VERSION, "etcdclusters", registry=registry)(users_synced)
 

@@ -90,7 +90,7 @@ class Workers:
 
     `wanted` returns whether a listed object needs a worker. `retain_only` is called with the UIDs of all objects after
     each complete list, to drop data about deleted ones. `slots` may be shared with other kinds. Only objects that
-    match the selector `fields` are listed.
+    match the selector `fields` are listed. `on_gone` is called when a reconcile finds that its object is deleted.
     """
 
     def __init__(  # noqa: PLR0913 - most have defaults
@@ -107,6 +107,7 @@ class Workers:
         resync: float = RESYNC,
         fields: str = "",
     ) -> None:
+        self.on_gone: Callable[[str, str], None] = lambda _namespace, _name: None
         self._kube = kube
         self._resync_after = resync
         self._kind = kind
@@ -193,12 +194,13 @@ class Workers:
         wake, worker.prober = worker.wake, reconciler if isinstance(reconciler, SupportsProbe) else None
         try:
             while True:
+                taken = worker.priority
                 try:
                     # Probes go on while a routine reconcile waits for a slot, which may take long in a large fleet.
                     async with self._slots.take((self._kind, namespace, name), worker.priority):
                         await worker.stop_probing()
                         wake.clear()
-                        worker.priority = Priority.ROUTINE
+                        taken, worker.priority = worker.priority, Priority.ROUTINE
                         delay = await self._timed(reconciler, namespace)
                     if delay == inf and not wake.is_set():
                         return
@@ -208,11 +210,12 @@ class Workers:
                     if wake.is_set():
                         continue
                     log.info("the object is gone")
+                    self.on_gone(namespace, name)
                     return
                 except KubeError as error:
                     log.warning("reconcile failed", error=error.message)
                     delay = min(error.retry_after or pause, LAST_RETRY)
-                    pause = min(2.0 * pause, LAST_RETRY)
+                    pause, worker.priority = min(2.0 * pause, LAST_RETRY), min(worker.priority, taken)
                 except Exception:
                     # A bug must neither end the worker nor go unnoticed.
                     log.exception("reconcile crashed")

@@ -5,6 +5,7 @@ The API server is real. The members are those of the benchmark `fleet`, and each
 
 import itertools
 import time
+from contextlib import contextmanager
 from dataclasses import dataclass
 
 import pytest
@@ -158,15 +159,44 @@ def test_a_rotation_waits_until_that_of_another_cluster_no_longer_counts(stand):
     eventually(lambda: "rotation" in stand.status(11)["certificates"], what="the second rotation starts")
 
 
-def test_the_operator_works_with_an_earlier_definition_of_backups(fleet, tmp_path):
-    current, earlier = ROOT / "crds" / "etcdbackup.yaml", tmp_path / "etcdbackup.yaml"
+def test_users_are_not_ready_once_their_cluster_is_deleted_while_watches_are_silent(stand):
+    server, cluster = stand.fleet.server, stand.fleet.clusters[0]
+    users = f"{cluster.path.rpartition('/etcdclusters/')[0]}/etcdusers"
+
+    def reasons():
+        return {each["status"]["conditions"][0]["reason"] for each in server.request("GET", users)["items"]}
+
+    assert reasons() == {"Ready"}
+    stand.proxy.silent = True
+    server.request("DELETE", cluster.path)
+    eventually(lambda: reasons() == {"ClusterNotFound"}, what="the users report that their cluster is gone")
+
+
+@contextmanager
+def _definition(fleet, folder, name):
+    """Yield the version in a CRD, and a function that installs the CRD with the changes until the block ends."""
+    current, earlier = ROOT / "crds" / name, folder / name
     definition = yaml.safe_load(current.read_text())
-    definition["spec"]["versions"][0]["selectableFields"] = [{"jsonPath": ".spec.clusterName"}]
-    earlier.write_text(yaml.safe_dump(definition))
-    fleet.server.install(earlier)
+
+    def install():
+        earlier.write_text(yaml.safe_dump(definition))
+        fleet.server.install(earlier)
+
     try:
+        yield definition["spec"]["versions"][0], install
+    finally:
+        fleet.server.install(current)
+
+
+def test_clusters_are_probed_with_earlier_definitions(fleet, tmp_path):
+    with (
+        _definition(fleet, tmp_path, "etcdbackup.yaml") as (backups, install_backups),
+        _definition(fleet, tmp_path, "etcdcluster.yaml") as (clusters, install_clusters),
+    ):
+        backups["selectableFields"] = [{"jsonPath": ".spec.clusterName"}]
+        del clusters["schema"]["openAPIV3Schema"]["properties"]["status"]["properties"]["operatorImage"]
+        install_backups()
+        install_clusters()
         with proxied(fleet.server, tmp_path) as proxy, operator(proxy, tmp_path) as replica:
             Stand(fleet, proxy, replica).probes_go_on()
             assert any("apply crds/etcdbackup.yaml" in line["event"] for line in replica.lines())
-    finally:
-        fleet.server.install(current)

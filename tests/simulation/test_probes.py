@@ -131,8 +131,22 @@ def test_a_cluster_is_not_probed_while_a_new_connection_has_failed(monkeypatch):
         assert cluster.world.probing is None
 
 
-def test_a_hibernated_cluster_is_not_reconciled():
-    assert not reconciles(probed(("replicas", 0)))
+@pytest.mark.parametrize("auth", [False, True])
+def test_a_hibernated_cluster_is_not_reconciled(auth):
+    assert not reconciles(probed(("replicas", 0), auth=auth))
+
+
+@pytest.mark.parametrize(("timeout", "lists"), [(1000, 0), (5000, 1)])
+def test_writes_prove_the_quorum_only_with_a_short_election_timeout(monkeypatch, timeout, lists):
+    cluster, asked, member_list = probed(), [], SimEtcdClient.member_list
+    cluster.world.server.patch(Kind.CLUSTER, "shop", "orders", {"spec": {"etcd": {"electionTimeoutMs": timeout}}})
+    cluster.settle()
+    assert not reconciles(resynced(cluster))
+    assert cluster.write(1) == 1
+    cluster.world.etcd.settle()
+    monkeypatch.setattr(SimEtcdClient, "member_list", lambda *it, **how: asked.append(it) or member_list(*it, **how))
+    assert cluster.world.run.run_until_complete(cluster.world.operator.probe())
+    assert len(asked) == lists
 
 
 def test_a_cluster_in_the_queue_is_probed_until_it_is_its_turn():

@@ -14,7 +14,7 @@ from structlog.testing import capture_logs
 
 from etcd_operator.kube.errors import Conflict, KubeError, NotFound, ServerFailed, Unreachable
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.runtime.intervals import ROUTINE
+from etcd_operator.runtime.intervals import ROUTINE, Polling
 from etcd_operator.runtime.metrics import Metrics
 from etcd_operator.runtime.slots import AT_A_TIME
 from etcd_operator.runtime.workers import LAST_RETRY, RESYNC, Workers
@@ -243,6 +243,25 @@ def test_a_cluster_with_work_in_progress_gets_the_next_slot() -> None:
             assert stand.reconcilers["000"].at == pytest.approx([0, 0.5])
 
     run(scenario())
+
+
+def test_a_changed_cluster_keeps_its_priority_when_its_reconcile_fails() -> None:
+    async def scenario() -> None:
+        stand = crowded()
+        stand.reconcilers["new"] = FakeReconciler([Unreachable("timeout"), NEVER])
+        async with stand.leading():
+            stand.workers.wake("shop", "new")
+            await asyncio.sleep(2)
+            assert len(stand.reconcilers["new"].at) == 2
+
+    run(scenario())
+
+
+def test_objects_that_sleep_for_long_do_not_slow_down_one_that_waits() -> None:
+    polling = Polling()
+    for number in range(2000):
+        assert polling.delay(("shop", str(number)), 1800, waited=0) == 1800
+    assert polling.delay(("shop", "pending"), ROUTINE, waited=0) == ROUTINE
 
 
 def test_nothing_runs_while_another_replica_leads() -> None:
