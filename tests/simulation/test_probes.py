@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -94,12 +95,13 @@ def test_the_next_probe_finds_a_size_that_deserves_a_warning(database, warning):
     assert warning in warnings(cluster)
 
 
-def test_the_next_probe_finds_a_revision_below_the_highest_one():
+def test_the_next_probe_finds_a_revision_below_the_highest_one(monkeypatch):
     cluster = probed()
+    monkeypatch.setattr(ClusterReconciler, "reconcile", AsyncMock(return_value=5.0))
     memory, uid = cluster.world.operator.memory, cluster.world.cluster["metadata"]["uid"]
     seen = memory.highest
     memory.ever.learn(uid, KnownRevision(seen.member, seen.revision + 1, seen.at, seen.cluster_id))
-    assert not cluster.world.run.run_until_complete(cluster.world.operator.probe())
+    assert reconciles(cluster)
 
 
 def test_the_next_probe_finds_a_change_stream_that_fails():
@@ -136,8 +138,9 @@ def test_a_hibernated_cluster_is_not_reconciled(auth):
     assert not reconciles(probed(("replicas", 0), auth=auth))
 
 
-@pytest.mark.parametrize(("timeout", "lists"), [(1000, 0), (5000, 1)])
+@pytest.mark.parametrize(("timeout", "lists"), [(1000, 3), (5000, 4)])
 def test_writes_prove_the_quorum_only_with_a_short_election_timeout(monkeypatch, timeout, lists):
+    """A tick has four probes, and only the first one sees new writes."""
     cluster, asked, member_list = probed(), [], SimEtcdClient.member_list
     cluster.world.server.patch(Kind.CLUSTER, "shop", "orders", {"spec": {"etcd": {"electionTimeoutMs": timeout}}})
     cluster.settle()
@@ -145,7 +148,7 @@ def test_writes_prove_the_quorum_only_with_a_short_election_timeout(monkeypatch,
     assert cluster.write(1) == 1
     cluster.world.etcd.settle()
     monkeypatch.setattr(SimEtcdClient, "member_list", lambda *it, **how: asked.append(it) or member_list(*it, **how))
-    assert cluster.world.run.run_until_complete(cluster.world.operator.probe())
+    assert not reconciles(cluster)
     assert len(asked) == lists
 
 
