@@ -445,8 +445,8 @@ spec:
                 (!has(oldSelf.status.adoption) || oldSelf.status.adoption.phase == 'Complete')
               fieldPath: .spec.bootstrap.adopt
               message: >-
-                keep bootstrap.adopt and tls.peer: Adopted until status.adoption.phase is Complete. To give up, set
-                bootstrap.adopt.stage to Cancel
+                keep bootstrap.adopt and tls.peer: Adopted until status.adoption.phase is Complete. Before you finish, you
+                can give up by setting bootstrap.adopt.stage to Cancel
             - rule: >-
                 !has(oldSelf.status) || !has(oldSelf.status.clusterID) || !has(oldSelf.spec.bootstrap) ||
                 !has(oldSelf.spec.bootstrap.adopt) || !has(self.spec.bootstrap) || !has(self.spec.bootstrap.adopt) ||

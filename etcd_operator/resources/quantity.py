@@ -21,6 +21,11 @@ def quantity(number: int) -> str:
     return f"{number // 1024**power}{'KMGTPE'[power - 1]}i" if power else str(number)
 
 
+def count(number: int, noun: str) -> str:
+    """Return "1 member" or "2 members"."""
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+
+
 def rounded(number: int) -> str:
     """Return a number of bytes for messages, such as 1.3Gi or 512B."""
     power = min(max(number.bit_length() - 1, 0) // 10, 6)

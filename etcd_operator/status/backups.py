@@ -124,7 +124,8 @@ def _no_backup(observed: Observation, settings: BackupSettings) -> str:
     complete, record = [each for each in known if each.phase is BackupPhase.COMPLETE], observed.cluster.record
     message = f"there is no backup in {settings.store_name} yet"
     if not complete:
-        return message
+        is_saving = any(each.phase is BackupPhase.SAVING for each in known)
+        return f"{message}: the first one is being saved" if is_saving else message
     if not in_store(observed, complete):
         return f"{message}, only in the bucket or folder that was used before"
     is_restored = record.former_clusters or (

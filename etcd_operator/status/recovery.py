@@ -18,6 +18,7 @@ from etcd_operator.plan.facts.in_place import earlier_claims, earlier_cluster_id
 from etcd_operator.plan.facts.rollback import accept_command, candidates, what_happened
 from etcd_operator.plan.facts.stream import streamed_revision
 from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState, state_in
+from etcd_operator.resources.quantity import count
 from etcd_operator.status.last_known import of_all, of_member
 
 if TYPE_CHECKING:
@@ -121,7 +122,7 @@ def _latest_write(observed: Observation, highest: int | None, volumes: int | Non
     way = "Restore the latest write of the change stream (status.recovery.fromStream)."
     way += f" It has revision {revision}." if revision else ""
     if highest is not None and highest > revision > 0:
-        way += f" Data loss: at least {highest - revision} revisions."
+        way += f" Data loss: at least {count(highest - revision, 'revision')}."
     else:
         way += (
             f" Data loss: possibly the writes {'of the last seconds' if revision else 'since the stream has stopped'}."
@@ -140,7 +141,7 @@ def _before_rollback(observed: Observation, rollback: Rollback) -> tuple[list[st
     way = f"Restore the change stream up to revision {revision} (status.recovery.fromStream). "
     way += "Data loss: the writes made after the rollback"
     way += (
-        f", and at least {rollback.expected - revision} revisions from before it."
+        f", and at least {count(rollback.expected - revision, 'revision')} from before it."
         if rollback.expected > revision
         else "."
     )

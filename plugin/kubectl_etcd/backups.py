@@ -5,13 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import API_VERSION
+from etcd_operator.resources.quantity import count
 from kubectl_etcd import clusters, operator_state, streams
 from kubectl_etcd import health as healths
 from kubectl_etcd.clusters import name_of, namespace_of
 from kubectl_etcd.errors import PluginError
 from kubectl_etcd.follow import Progress, follow
 from kubectl_etcd.terminal import BAD, BOLD, GOOD, WARN, Part, Styled, document, say, table
-from kubectl_etcd.units import age, count
+from kubectl_etcd.units import age
 
 if TYPE_CHECKING:
     from datetime import datetime

@@ -7,10 +7,11 @@ from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator.observe import parse
+from etcd_operator.resources.quantity import count
 from etcd_operator.resources.tuning import tuning
 from kubectl_etcd import clusters, probe
 from kubectl_etcd.kube import attempt
-from kubectl_etcd.units import count, span
+from kubectl_etcd.units import span
 
 if TYPE_CHECKING:
     from kubectl_etcd.health import Health

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 from etcd_operator.agent_api.revert import ETCD, key_bytes, key_text
 from etcd_operator.api.revert import RevertSpec
 from etcd_operator.observe import parse
+from etcd_operator.resources.quantity import count
 from etcd_operator.resources.revert_job import key_arguments, last_rollback
 from kubectl_etcd import clusters, compaction
 from kubectl_etcd.errors import ApiError, PluginError
 from kubectl_etcd.kube import attempt
 from kubectl_etcd.reader import Reader
 from kubectl_etcd.terminal import BAD, BOLD, DIM, Part, Styled, document, say, table, warn
-from kubectl_etcd.units import count
 
 if TYPE_CHECKING:
     from kubectl_etcd.health import Health
@@ -103,7 +103,7 @@ def show(
         _events(rows)
     else:
         _changes(rows)
-    _say_what_is_missing(found)
+    _say_what_is_missing(found, health.status.get("restore", {}).get("newRevision", 0))
     if largest := found.get("largest"):
         target = largest["firstRevision"] - 1
         flags = ["--to-revision", str(target), "--until-revision", str(largest["lastRevision"])]
@@ -114,13 +114,15 @@ def show(
             say(compaction.time_left(kube, health, target=target, now=found["revision"]), ".")
 
 
-def _say_what_is_missing(found: Json) -> None:
+def _say_what_is_missing(found: Json, restored_at: int) -> None:
     if found["omitted"]:
         say(Styled(f"{count(found['omitted'], 'earlier change')} not shown: raise --limit.", DIM))
     for first, last in found["gaps"]:
         warn(f"the revisions {first} to {last} are unknown: the change stream has a gap, and etcd has compacted them")
     if found["after"] > found["oldestRevision"]:
         say(f"For earlier changes, use --from-revision {found['oldestRevision'] + 1}.")
+    elif 0 < found["after"] <= restored_at:
+        say(f"The cluster was restored at revision {restored_at}. `history` and `revert` can't reach earlier changes.")
     elif found["after"] > 1:
         say(f"Changes up to revision {found['after']} are compacted. `revert --from-backup` can bring back their keys.")
 

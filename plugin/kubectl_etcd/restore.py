@@ -187,6 +187,8 @@ def await_result(kube: Kube, health: Health, restore: Json, output: str | None, 
         document(restore, output)
     elif wait:
         say(Styled("Restored.", GOOD), f" Clients can connect. Data loss: {restore['status'].get('lost', 'unknown')}.")
+        if health.cluster["spec"]["replicas"] > 1:
+            say("The cluster may be Degraded until the remaining members have joined.")
         if "volumes" not in restore["spec"] or restore["spec"]["volumes"]["clusterID"] != restore["spec"]["clusterID"]:
             say(
                 "To undo the restore: ",

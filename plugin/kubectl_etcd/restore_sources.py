@@ -9,7 +9,7 @@ from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState, state_in
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
-from etcd_operator.resources.quantity import whole_number
+from etcd_operator.resources.quantity import count, whole_number
 from kubectl_etcd import backups, clusters, streams
 from kubectl_etcd.clusters import label, name_of
 from kubectl_etcd.errors import PluginError, nearest
@@ -170,7 +170,7 @@ def undo(kube: Kube, health: Health, claim: str | None) -> Source:
         )
     lost, first = "all writes since the last restore", health.status.get("restore", {}).get("newRevision")
     if first and health.revision is not None and health.revision >= first:
-        lost += f", at least {health.revision - first:,} revisions"
+        lost += f", at least {count(health.revision - first, 'revision')}"
     if claim is not None:
         lost += f", and any earlier writes that hadn't reached {claim}"
     return _of_volumes(health, "undo", cluster_id, names, claim, lost)

@@ -13,6 +13,7 @@ from etcd_operator.api.revert import RevertPhase, RevertSpec
 from etcd_operator.controllers.revert.plan import on_hold, unavailable
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observe import parse
+from etcd_operator.resources.quantity import count
 from etcd_operator.resources.revert_job import key_arguments, last_rollback, revert_arguments
 from kubectl_etcd import backups, clusters, compaction, history
 from kubectl_etcd.clusters import name_of, namespace_of
@@ -20,7 +21,6 @@ from kubectl_etcd.errors import NotFoundError, PluginError, nearest
 from kubectl_etcd.follow import Progress, follow
 from kubectl_etcd.reader import AgentError, Reader
 from kubectl_etcd.terminal import BOLD, DIM, GOOD, WARN, Part, Styled, document, say, table, warn
-from kubectl_etcd.units import count
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -7,8 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from etcd_operator.resources.quantity import rounded
-from kubectl_etcd.units import count
+from etcd_operator.resources.quantity import count, rounded
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -8,11 +8,10 @@ import re
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from etcd_operator.resources.quantity import rounded
+from etcd_operator.resources.quantity import count, rounded
 from kubectl_etcd import clusters, etcdctl
 from kubectl_etcd import health as healths
 from kubectl_etcd.terminal import BOLD, Styled, document, say, table
-from kubectl_etcd.units import count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.etcd.versions import ENFORCES_PERMISSIONS, defects_of, running_version
 from etcd_operator.resources.ownership import CLUSTER_UID
-from etcd_operator.resources.quantity import rounded
+from etcd_operator.resources.quantity import count, rounded
 from kubectl_etcd import clusters, placement, streams
 from kubectl_etcd import health as healths
 from kubectl_etcd.adopt import progress as adoption
 from kubectl_etcd.errors import ApiError
 from kubectl_etcd.findings import findings
 from kubectl_etcd.terminal import BAD, BOLD, DIM, GOOD, WARN, Part, Styled, document, say, table, warn
-from kubectl_etcd.units import age, count
+from kubectl_etcd.units import age
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -188,11 +188,14 @@ def _quorum(health: Health) -> Part:
 
 
 def _database(health: Health) -> Part:
-    fullest = max(
-        (each for each in health.answers if each.quota), key=lambda each: each.size / each.quota, default=None
-    )
-    if fullest is None:
+    if not health.answers:
         return "unknown: no member responded"
+    fullest = max(
+        (each for each in health.answers if each.quota > 0), key=lambda each: each.size / each.quota, default=None
+    )
+    if fullest is None:  # the members of an adoption have no quota
+        largest = max(health.answers, key=lambda each: each.size)
+        return f"{rounded(largest.size)}, {rounded(largest.in_use)} in use"
     share = fullest.size / fullest.quota
     words = f"{rounded(fullest.size)} of {rounded(fullest.quota)} ({share:.0%}), {rounded(fullest.in_use)} in use"
     return Styled(words, WARN) if share >= _NEARLY_FULL else words

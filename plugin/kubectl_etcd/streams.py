@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.stream import RestoreTarget
 from etcd_operator.api.times import timestamp
+from etcd_operator.resources.quantity import count
 from kubectl_etcd import clusters
 from kubectl_etcd.errors import PluginError
 from kubectl_etcd.terminal import BOLD, WARN, Styled, say, table
-from kubectl_etcd.units import age, count
+from kubectl_etcd.units import age
 
 if TYPE_CHECKING:
     from kubectl_etcd.health import Health
@@ -74,7 +75,7 @@ def check_target(health: Health, target: RestoreTarget, now: datetime) -> None:
     before = [each[f"until{field}"] for each in found if _position(each, target) > 0][-1:]
     after = [each[f"from{field}"] for each in found if _position(each, target) < 0][:1]
     choices = " or ".join(f"{flag} {each}" for each in (*before, *after))
-    older = "" if before else ". For an earlier moment, use --before with an older backup"
+    older = "" if before else ". If you have an older backup, use --before"
     raise PluginError(f"the change stream doesn't cover {target}. The nearest target is {choices}{older}")
 
 

@@ -1,4 +1,4 @@
-"""Times, durations and counts as people read and write them."""
+"""Times and durations as people read and write them."""
 
 from __future__ import annotations
 
@@ -31,8 +31,3 @@ def seconds_of(text: str) -> int:
     if seconds is None or seconds > _LONGEST:
         raise PluginError(f'"{text}" is not a duration: write it with units, such as 90s, 1h30m or 2d')
     return seconds
-
-
-def count(number: int, noun: str) -> str:
-    """Return "1 member" or "2 members"."""
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"

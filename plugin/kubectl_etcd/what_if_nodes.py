@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.resources.ownership import SERVING
+from etcd_operator.resources.quantity import count
 from kubectl_etcd import clusters
 from kubectl_etcd.errors import ApiError, PluginError, nearest
 from kubectl_etcd.kube import attempt
 from kubectl_etcd.prediction import Outcome, Prediction
-from kubectl_etcd.units import count
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence

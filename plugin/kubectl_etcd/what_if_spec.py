@@ -16,9 +16,9 @@ from etcd_operator.plan.facts.versions import is_lower, version_blocker
 from etcd_operator.plan.facts.volumes import is_too_small, volume_mismatch, volume_replacement_reason
 from etcd_operator.plan.rules.desired_members import select_members
 from etcd_operator.plan.rules.versions import set_version
+from etcd_operator.resources.quantity import count
 from kubectl_etcd.observed import state_with
 from kubectl_etcd.prediction import Outcome, Prediction
-from kubectl_etcd.units import count
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -17,6 +17,7 @@ from etcd_operator.plan.facts.service import APPLY_SERVICE
 from etcd_operator.plan.holds import Emergency, recorded_emergencies
 from etcd_operator.plan.in_place.phases import restore_action
 from etcd_operator.record import RestorePhase
+from etcd_operator.resources.quantity import count
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -254,9 +255,9 @@ def _lost(spec: RestoreSpec, restore: Restore, last_revision: int, *, is_verifie
         return f"all writes to cluster {hex_id(spec.cluster_id)}"
     if restore.volume is None:
         end = restore.created_at if restore.target is None else restore.target.time or f"revision {restore.revision}"
-        return f"writes after {end}" + (f", at least {missing} revisions" if missing > 0 else "")
+        return f"writes after {end}" + (f", at least {count(missing, 'revision')}" if missing > 0 else "")
     if is_verified and missing > 0:
-        return f"at least {missing} revisions"
+        return f"at least {count(missing, 'revision')}"
     if not restore.volume.majority:
         return "possibly the most recent writes"
     return "nothing" if is_verified else "unknown until the WAL is replayed"

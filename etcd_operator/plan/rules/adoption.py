@@ -283,11 +283,9 @@ def _delete_secrets(state: ClusterState) -> str:
 
 def _next_step(state: ClusterState, adoption: Adoption, patch: str) -> NextStep | None:
     if adoption.phase is Phase.COMPLETE:
-        message = (
-            "The adoption is complete. You can remove bootstrap.adopt, and set tls.peer to Mutual in the same edit"
-        )
+        message = "You can remove bootstrap.adopt, and set tls.peer to Mutual in the same edit"
         return NextStep(
-            NextAction.REMOVE_FIELD, f"{message}. Then run etcdctl del {CONSENT_KEY}{_delete_secrets(state)}"
+            NextAction.REMOVE_FIELD, f"{message}. Then delete the key {CONSENT_KEY}{_delete_secrets(state)}"
         )
     membership = state.membership
     if membership is None or not facts.is_complete(state, membership):

@@ -7,6 +7,7 @@ import re
 import shlex
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.adoption import CONSENT_KEY
 from etcd_operator.resources.ownership import ADOPTED_FROM
 from kubectl_etcd import clusters
 from kubectl_etcd.terminal import BOLD, Styled, say, table
@@ -27,9 +28,13 @@ def show(kube: Kube, health: Health) -> None:
         table(rows, header=("OLD MEMBER", "ID", "STATE"))
         say()
     if (step := adoption.get("next")) and health.operator.running is not False:  # old advice may cost the quorum
-        say(Styled(f"Adoption: {adoption.get('phase', 'Checking')}.", BOLD), f" {step['message']}")
+        message = re.sub(r" with: kubectl .*?\. (?=To go back)", ". ", step["message"])  # the command follows
+        say(Styled(f"Adoption: {adoption.get('phase', 'Checking')}.", BOLD), f" {message}")
         for command in commands(kube, health, step):
             say("  $ ", Styled(command, BOLD))
+        say()
+    elif adoption.get("phase") == "Securing":
+        say(Styled("Adoption: Securing.", BOLD), " Wait while the members restart with their own peer certificates.")
         say()
 
 
@@ -44,6 +49,8 @@ def commands(kube: Kube, health: Health, step: Json) -> list[str]:
         return [
             clusters.typed(kube, cluster, "patch", "etcd", health.name, "--type=merge", "-p", each) for each in patches
         ]
+    if step["action"] == "RemoveField":
+        return [clusters.typed(kube, cluster, "etcd", "ctl", health.name, "--", "del", CONSENT_KEY)]
     namespace, _, source = cluster["metadata"].get("annotations", {}).get(ADOPTED_FROM, "").partition("/")
     where = ("-n", namespace, *kube.kubectl.flags)
     if step["action"] == "Consent" and source:

@@ -48,7 +48,7 @@ def test_a_target_in_a_window_becomes_the_source(target, field, lost):
     [
         (at("12:01"), "is in the future"),
         (RestoreTarget(revision=51), "the cluster is at revision 50"),
-        (at("01:00"), "The nearest target is --to-time 2026-12-26T02:00:00Z. For an earlier moment"),
+        (at("01:00"), "The nearest target is --to-time 2026-12-26T02:00:00Z. If you have an older backup"),
         (at("05:00"), "--to-time 2026-12-26T04:00:00Z or --to-time 2026-12-26T06:00:00Z$"),
         (RestoreTarget(revision=25), "--to-revision 20 or --to-revision 30$"),
     ],
