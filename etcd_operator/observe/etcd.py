@@ -55,6 +55,7 @@ async def read(etcd: EtcdClient, observed: Observation, highest: KnownRevision |
                 within=_deadline(observed, name),
                 starts=not observed.pods[name].receives_traffic,
                 at_least=0 if highest is None else highest.revision,
+                lacked_quorum=bool(observed.cluster.reported.revision),
             )
             for name, endpoint in endpoints.items()
         )
@@ -112,8 +113,19 @@ def _endpoints(observed: Observation) -> dict[str, Endpoint]:
     return endpoints
 
 
-async def ask(etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: bool, at_least: int) -> MemberView:
-    """Return one member's answers. `starts` is whether it has no clients, and `at_least` its expected revision."""
+async def ask(
+    etcd: EtcdClient, endpoint: Endpoint, *, within: float, starts: bool, at_least: int, lacked_quorum: bool = False
+) -> MemberView:
+    """Return one member's answers. `starts` is whether it has no clients, and `at_least` its expected revision.
+
+    A member without a leader answers for the member list only after an election. If the cluster `lacked_quorum` in the
+    last reconcile, none is awaited, because that would delay each step of a restore.
+    """
+    if lacked_quorum:
+        first = await _or_error(etcd.status(endpoint, within=within))
+        is_silent = isinstance(first, UnreachableError | UnansweredError)
+        if is_silent or (not isinstance(first, EtcdError) and not first.leader_id):
+            within = SHORT_DEADLINE
     status, agreed, reads_ok = await asyncio.gather(
         _or_error(etcd.status(endpoint, within=within)),
         _or_error(etcd.member_list(endpoint, within=within)),

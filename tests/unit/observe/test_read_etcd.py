@@ -27,6 +27,7 @@ from tests.builders import (
     an_observation,
     having,
     with_data,
+    with_status,
     without,
 )
 from tests.unit.fakes import FakeEtcd
@@ -198,6 +199,16 @@ async def test_a_member_without_traffic_has_a_shorter_deadline_unless_it_is_read
     etcd = answering(*MEMBERS[:3])
     await read(etcd, having(an_observation(Stage.STABLE), pod))
     assert etcd.timeouts == {MEMBERS[0]: DEADLINE, MEMBERS[1]: DEADLINE, MEMBERS[2]: deadline}
+
+
+@pytest.mark.parametrize(
+    ("status", "deadline"), [({}, DEADLINE), ({"lastKnownRevision": {"revision": 7}}, SHORT_DEADLINE)], ids=str
+)
+async def test_no_election_is_awaited_once_the_quorum_is_known_to_be_lost(status, deadline) -> None:
+    etcd = answering(*MEMBERS[:2])
+    etcd.statuses[MEMBERS[0]] = replace(etcd.statuses[MEMBERS[0]], leader_id=0)
+    await read(etcd, with_status(an_observation(Stage.STABLE), status))
+    assert etcd.timeouts == {MEMBERS[0]: deadline, MEMBERS[1]: DEADLINE, MEMBERS[2]: deadline}
 
 
 async def test_the_metrics_port_of_a_member_of_another_cluster_is_ignored() -> None:
