@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 PACKAGE = "etcd_operator"
 
-NEEDED = (PACKAGE, "backup", "plugin", "tests", "crds", "deploy", "docs", "pyproject.toml")
+NEEDED = (PACKAGE, "backup", "plugin", "tests", "crds", "deploy", "docs", "pyproject.toml", "README.md")
 """The files and folders that the tests need."""
 
 WIDER = (
