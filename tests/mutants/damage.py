@@ -83,6 +83,10 @@ ALL = (
         ("what is known about a volume is saved", "with_data_states(state, decision)", "decision"),
     ),
     *mutations(
+        "plan/rules/data_state.py",
+        ("the last copy stays although its member was removed", " or _voters_lose_their_data(state)", ""),
+    ),
+    *mutations(
         "plan/rollback.py",
         ("a rollback stops traffic", "(record.rolled_back or name in (*record.held, *lacking))", "False"),
         ("a rollback stops the newer member", "name in record.held and may_run", "False and may_run"),

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.etcd.errors import hex_id
+from etcd_operator.observe import parse
 from etcd_operator.record import read_record
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import SERVING
@@ -87,7 +88,9 @@ def _has_another_cause(world: World, call: Call) -> bool:
         world.server.get(call.kind, call.namespace, call.name)["metadata"]["creationTimestamp"]
     )
     changed = world.cluster["metadata"]["generation"] > 1 and world.record.in_place is None
-    return requested or in_rotation or changed or world.server.now - created > timedelta(days=7)
+    stage = parse.cluster(world.cluster).spec.tls_stage
+    changes_modes = call.name.endswith("-client") and stage.is_changing
+    return requested or in_rotation or changed or changes_modes or world.server.now - created > timedelta(days=7)
 
 
 def _replaces_key(world: World, call: Call) -> bool:

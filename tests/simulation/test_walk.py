@@ -41,6 +41,15 @@ def test_the_offered_restore_inspects_the_kept_volume_of_a_former_learner():
     assert not run(History({"replicas": 1}, (*rollback, ("lose", 0)))).failure
 
 
+def test_the_volume_of_a_removed_member_stays_if_its_only_successor_loses_its_own():
+    assert not run(History({"replicas": 1, "pace": 3}, (("storage", "fast"), ("wait", 18), ("lose", 0)))).failure
+
+
+def test_a_restore_may_begin_between_a_stage_of_the_tls_modes_and_the_secret_that_announces_it():
+    steps = (("backup",), ("tls", "plain"), ("wait", 20), ("restore", "backup paused"))
+    assert not run(History({"pace": 6}, steps)).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

@@ -23,11 +23,12 @@ if TYPE_CHECKING:
 def keep_claims(state: ClusterState) -> Plan | None:
     """Record that the claims of removed members stay: in an emergency, if they are held, or if their proof is old.
 
-    An emergency may end with the wrong data, so they aren't deleted afterwards either.
+    An emergency may end with the wrong data, so they aren't deleted afterwards either. They also stay if the claims of
+    all voters are being deleted, although those may still answer.
     """
     record, hashes = state.record, state.record.maintenance.hashes
     doomed = [each.member for each in record.pending_cleanup if not each.retain_volume]
-    is_held = bool(doomed) and hold(state, Operation.DELETE_CLAIM) is not None
+    is_held = bool(doomed) and (hold(state, Operation.DELETE_CLAIM) is not None or _voters_lose_their_data(state))
     expired = () if is_recent(state, hashes.agreed_at, PROOF_LASTS) else hashes.compared
     kept = [
         name for name in doomed if name in record.held or ((is_held or name in expired) and may_have_data(state, name))
@@ -39,6 +40,11 @@ def keep_claims(state: ClusterState) -> Plan | None:
     )
     why = f"keeping the claims of {', '.join(kept)}, which may have data that the members lack"
     return save(Action.KEEP_VOLUMES, why, replace(record, pending_cleanup=cleanup))
+
+
+def _voters_lose_their_data(state: ClusterState) -> bool:
+    claims = [state.observed.claims.get(name) for name in state.record.voters]
+    return state.record.accepts_clients and all(claim is None or claim.lost or claim.meta.deleting for claim in claims)
 
 
 def mark_superseded(state: ClusterState) -> Plan | None:

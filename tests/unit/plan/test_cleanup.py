@@ -120,6 +120,13 @@ def test_objects_of_a_member_that_etcd_lists_are_not_deleted(observed: Observati
     assert only_waits(with_learner(observed, D, started=False))
 
 
+@pytest.mark.parametrize(("terminating", "is_kept"), [(2, False), (3, True)])
+def test_a_removed_members_claim_is_kept_if_the_claims_of_all_voters_are_being_deleted(terminating, is_kept) -> None:
+    claims = (STOPPED.claims[name] for name in MEMBERS[:terminating])
+    plan = decide(having(STOPPED, *(replace(claim, meta=deleting(claim.meta)) for claim in claims)))
+    assert plan.record.pending_cleanup == (PendingCleanup(D, retain_volume=is_kept),)
+
+
 def test_cleanup_needs_no_member_list_before_bootstrap() -> None:
     assert deletions(cleanup_plan(after_removal(an_observation(Stage.STARTED)))) == {f"delete Pod {D}"}
 
