@@ -28,6 +28,9 @@ SHORTEST_RESYNC, LONGEST_RESYNC = 30.0, 300.0
 MIN_INTERVAL = 0.1
 """The minimum between two reconciles. The events caused by the first arrive in this time, and the next handles all."""
 
+AFTER_A_STEP = 0.01
+"""The same if the first has asked for the next one at once. That one reads everything again, so it awaits no event."""
+
 Key = tuple[str, str]
 """Namespace and name."""
 

@@ -17,7 +17,7 @@ import structlog
 from etcd_operator.cancellation import cancellable, deadline, finish, stop
 from etcd_operator.kube.errors import KubeError, NotFound
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.runtime.intervals import MIN_INTERVAL, ROUTINE, Polling, until_probe, until_resync
+from etcd_operator.runtime.intervals import AFTER_A_STEP, MIN_INTERVAL, ROUTINE, Polling, until_probe, until_resync
 from etcd_operator.runtime.slots import Priority, Slots
 
 if TYPE_CHECKING:
@@ -220,7 +220,7 @@ class Workers:
                     # A bug must neither end the worker nor go unnoticed.
                     log.exception("reconcile crashed")
                     delay = LAST_RETRY
-                await asyncio.sleep(MIN_INTERVAL)
+                await asyncio.sleep(MIN_INTERVAL if delay else AFTER_A_STEP)
                 with contextlib.suppress(TimeoutError):
                     async with deadline(max(delay - MIN_INTERVAL, 0.0)):
                         await wake.wait()
