@@ -98,10 +98,11 @@ def _endpoints(observed: Observation) -> dict[str, Endpoint]:
         if pod.ip is None or not pod.running:
             continue
         built, tls = built_with(pod, cluster.spec), None
-        # Once a cluster turns TLS off, the operator's Secret has no files, and its last Pods with TLS accept plaintext.
-        if built.client is not ClientTLS.OFF and not (
-            built.allow_plaintext and cluster.spec.tls.client is ClientTLS.OFF
-        ):
+        # Once a cluster turns TLS off, the operator's Secret loses its files, but older Pods accept plaintext.
+        has_no_files = cluster.spec.tls.client is ClientTLS.OFF or (
+            built.client is ClientTLS.MUTUAL and CERTIFICATE not in data
+        )
+        if built.client is not ClientTLS.OFF and not (built.allow_plaintext and has_no_files):
             if CA_BUNDLE not in data:
                 continue
             host = member_host(identity, identity.client_service if SERVER_NAME in data else pod.member)

@@ -20,7 +20,7 @@ ALL = (
         ("TLS: no stage while a member joins", "if record.joining or record.removing or (", "if record.removing or ("),
         ("TLS: certificates stay while a Pod has https", "if each.peer is PeerTLS.MUTUAL)", "if not each)"),
         ("TLS: Secrets have the files of the next stage", "if is_due and not (", "if False and not ("),
-        ("TLS: only a saved stage advances", "cluster.reported.has_tls and ", ""),
+        ("TLS: only a saved stage advances", "if not cluster.reported.has_tls:", "if False:"),
         ("TLS: all Pods serve what is announced", "if not each.serves(following.announced)", "if not each"),
         ("TLS: Mutual stays with authentication", "_authentication(state) or _exposure", "_exposure"),
         ("TLS: Mutual stays behind an exposed Service", " or _exposure(state, following)", ""),
@@ -48,7 +48,12 @@ ALL = (
         "plan/facts/copied_keys.py",
         ("TLS: the token key is copied once", "_kept(state, holders, (keys.TOKEN_KEY,)) or first", "first"),
     ),
-    *mutations("plan/tls.py", ("TLS: a lost stage isn't taken from the request", "noted_stage(notes) or ", "")),
+    *mutations(
+        "plan/tls.py",
+        ("TLS: a lost stage isn't taken from the request", "noted_stage(notes) or ", ""),
+        ("TLS: an earlier status opens no client port", "if is_open and all(", "if False and all("),
+        ("TLS: an earlier status opens no peer port", "if has_http and {", "if False and {"),
+    ),
     *mutations("plan/rules/preconditions.py", ("TLS: members keep their JWTs", " or lost_token_settings(state)", "")),
     *mutations(
         "observe/users.py",

@@ -46,10 +46,12 @@ def moves(state: ClusterState) -> list[TLSStage | Obstacle]:
     Stages advance only from one that was read back: an outdated CRD drops the field, and nothing would remember it.
     """
     cluster = state.observed.cluster
-    if not (cluster.reported.has_tls and state.record.accepts_clients and cluster.spec.replicas):
+    if not (state.record.accepts_clients and cluster.spec.replicas):
         return []
     # While the cluster is shared, its peer transport is as it should be.
     found = (None if state.record.is_guest else _of_peers(state), _of_clients(state))
+    if not cluster.reported.has_tls:
+        return [Obstacle("status.tls to be saved, which needs the current CRD")] if any(found) else []
     return [each if isinstance(each, Obstacle) else _with_files(state, each) for each in found if each is not None]
 
 
@@ -211,7 +213,11 @@ def _exposure(state: ClusterState, following: TLSStage) -> Obstacle | None:
 
 
 def _confirmation(state: ClusterState, following: TLSStage) -> Obstacle | None:
-    """Only the user knows whether all applications present the certificate that their Secret has got."""
+    """Only the user knows whether all applications present the certificate that their Secret has got.
+
+    They do if a member still requires it, as after a change that was taken back.
+    """
     is_unconfirmed = awaits_certificates(state.spec, state.observed.cluster.meta.annotations)
-    waits = is_unconfirmed and following.client is ClientTLS.MUTUAL
+    is_required = any(each.client is ClientTLS.MUTUAL for each in _pods(state).values())
+    waits = is_unconfirmed and not is_required and following.client is ClientTLS.MUTUAL
     return Obstacle(f"the annotation {REQUIRE_CERTIFICATES}") if waits else None

@@ -107,6 +107,13 @@ async def test_members_without_tls_are_asked_without_tls() -> None:
     assert {at.tls for at in etcd.asked} == {None}
 
 
+async def test_a_member_that_accepts_plaintext_is_asked_without_tls_if_the_operator_has_no_certificate() -> None:
+    observed = an_observation(Stage.STABLE, spec=a_spec(tls={"allowPlaintext": True}))
+    etcd, own = answering(), observed.secrets[IDENTITY.operator_secret]
+    await read(etcd, having(observed, with_data(own, {"tls.crt": None, "tls.key": None})))
+    assert {at.tls for at in etcd.asked} == {None}
+
+
 async def test_no_member_is_asked_while_the_operators_certificate_is_missing() -> None:
     observed = without(an_observation(Stage.STABLE), Kind.SECRET, IDENTITY.operator_secret)
     found = await read(answering(*MEMBERS[:3]), observed)

@@ -180,6 +180,28 @@ def test_certificates_are_required_only_after_the_confirmation_of_this_stage():
     assert following(annotated(in_stage(stage), REQUIRE_CERTIFICATES, confirmation_id(stage))) == SECURE
 
 
+@pytest.mark.parametrize("stage", [clients(OFF, OFF), clients(SERVER, MUTUAL), replace(SECURE, plaintext=True)])
+def test_a_saved_stage_opens_no_client_port_that_the_spec_and_all_pods_keep_closed(stage):
+    seen = in_stage(SECURE)
+    seen = with_choices(replace(seen, cluster=replace(seen.cluster, spec=seen.cluster.spec.in_stage(stage))))
+    assert (seen.cluster.spec.stage, decide(seen).steps) == (SECURE, ())
+
+
+@pytest.mark.parametrize("stage", [PLAIN_PEERS, prepared(A, C)])
+def test_a_saved_stage_opens_no_peer_port_that_the_spec_and_all_pods_keep_closed(stage):
+    assert with_choices(in_stage(stage, pods=SECURE)).cluster.spec.stage == prepared(A, B, C)
+    assert with_choices(without(in_stage(stage, pods=SECURE), Kind.POD, B)).cluster.spec.stage == stage
+
+
+def test_a_change_that_is_taken_back_needs_no_confirmation_while_a_member_requires_certificates():
+    seen = in_stage(clients(SERVER, MUTUAL))
+    assert following(having(seen, in_stage(SECURE).pods[A])) == SECURE
+
+
+def test_a_change_that_an_outdated_crd_stops_is_reported():
+    assert "needs the current CRD" in decide(with_status(in_stage(prepared()), {})).message
+
+
 def test_members_stay_mutual_while_authentication_is_enabled_or_unknown():
     seen = in_stage(SECURE, tls={"client": "Server"})
     enabled = replace(seen, auth=replace(NO_AUTH, status=AuthStatus(enabled=True, revision=2)))
