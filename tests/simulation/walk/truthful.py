@@ -82,7 +82,9 @@ def says_what_waits(world):
     if reasons & _STOP_EVERYTHING or world.record.is_fenced or not world.replicas or not world.bootstrapped:
         return
     if world.record.is_guest:
-        require(world, bool(reasons or status["adoption"].get("next")), f"S2: the adoption waits: {status['plan']}")
+        names_pod = any(f"waiting for {name}" in status["plan"]["message"] for name in world.nodes.stalled)
+        says = reasons or status["adoption"].get("next") or names_pod
+        require(world, bool(says), f"S2: the adoption waits: {status['plan']}")
         return
     text = json.dumps([status["plan"], status.get("warnings"), status["conditions"]]).lower()
     annotations = world.cluster["metadata"].get("annotations", {})
