@@ -11,6 +11,7 @@ import os
 import re
 import shutil
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -133,20 +134,21 @@ class Client:
 
 def ask(client: Client) -> Source:
     """Read the source. Raises PluginError if it has no quorum."""
-    status, listed = client.run("endpoint", "status")[0]["Status"], client.run("member", "list")
+    status = client.run("endpoint", "status")[0]["Status"]
     version = running_version(status["version"])
     if version.minor < 5:  # noqa: PLR2004 - 3.4 has no auth status
         raise PluginError(f"the source runs etcd {version}. Upgrade it to 3.5 first, or migrate with a snapshot")
-    stores = (
-        client.run("get", f"{prefix}/namespaces/kube-system", "--keys-only")
-        for prefix in ("/registry", "/kubernetes.io")
-    )
+    keys = (("get", f"{prefix}/namespaces/kube-system", "--keys-only") for prefix in ("/registry", "/kubernetes.io"))
+    with ThreadPoolExecutor() as pool:  # each command starts a process, usually in a Pod
+        listed, auth, *stores = pool.map(
+            lambda words: client.run(*words), (("member", "list"), ("auth", "status"), *keys)
+        )
     return Source(
         cluster_id=hex_id(listed["header"]["cluster_id"]),
         version=version,
         members=sorted(listed["members"], key=lambda each: each.get("name", "")),
         size=status.get("dbSize", 0),
         errors=status.get("errors", []),
-        has_auth=client.run("auth", "status").get("enabled", False),
+        has_auth=auth.get("enabled", False),
         is_kubernetes=any(each.get("count") for each in stores),
     )
