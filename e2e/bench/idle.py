@@ -121,7 +121,7 @@ def _full_name(found: Json) -> str:
 
 SCENARIO = Scenario(
     title="a stable cluster with 50 writes per second",
-    goals=(Goal("api_writes", "≤", 0), Goal("cpu_percent", "<", 2), Goal("peak_rss_mib", "≤", 120)),
+    goals=(Goal("api_writes", "≤", 0), Goal("cpu_percent", "≤", 0.3), Goal("peak_rss_mib", "≤", 100)),
     measure=measure,
 )
 

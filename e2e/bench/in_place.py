@@ -68,11 +68,11 @@ def _from_volumes(bench: Bench) -> Result:
 
 FROM_BACKUP = Scenario(
     title=f"replace the data of a running cluster with a backup of {SMALL} MiB; baseline: creating the StatefulSet",
-    goals=(Goal("outage_ratio", "≤", 2),),
+    goals=(Goal("outage_ratio", "≤", 1.5),),
     measure=_from_backup,
 )
 FROM_VOLUMES = Scenario(
     title=f"restore {SMALL} MiB from the last of three volumes; baseline: creating the StatefulSet",
-    goals=(Goal("write_ratio", "≤", 4), Goal("plan_seconds", "≤", 15)),
+    goals=(Goal("write_ratio", "≤", 3), Goal("plan_seconds", "≤", 15)),
     measure=_from_volumes,
 )

@@ -174,7 +174,7 @@ DEFRAGMENT_LARGE = _defragmentation("defragment-large", 2 * SIZE)
 
 NO_SPACE = Scenario(
     title=f"from NOSPACE at {SIZE} MiB to the first write; baseline: compact, defragment and disarm by hand",
-    goals=(Goal("ratio", "≤", 2.5),),
+    goals=(Goal("ratio", "≤", 2),),
     measure=_no_space,
 )
 

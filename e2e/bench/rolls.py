@@ -90,7 +90,7 @@ def _resize_storage(bench: Bench) -> Result:
 
 CONFIG_ROLL = Scenario(
     title="change a setting, until all members serve again; baseline: kubectl rollout restart of the StatefulSet",
-    goals=(Goal("ratio", "≤", 1.6), *PLANNED_CHANGE_GOALS),
+    goals=(Goal("ratio", "≤", 1.3), *PLANNED_CHANGE_GOALS),
     measure=_config_roll,
 )
 
