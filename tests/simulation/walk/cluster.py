@@ -181,6 +181,8 @@ class Cluster:
             require(self.world, False, f"L3: following the status leads nowhere: {sorted(self.reasons)}")
         if adoptions.phase(self.world) == "Cancelled":
             adoptions.cancelled(self.world)
+        elif self.world.status.get("adoption", {}).get("next", {}).get("action") == "Delete":  # before the checks
+            adoptions.source_is_as_before(self.world)
         elif not self.blockers:
             truthful.is_as_specified(self.world)
             self.reverts.check_end(self.world, self.tick)

@@ -54,7 +54,7 @@ def _cannot_change_version(cluster, _):
     asked, known = parse_version(world.cluster["spec"]["version"]), actual_state(world)
     is_far = abs(asked.minor - parse_version(world.record.target_version).minor) > 1
     is_changing = known.healthy != {*world.members} or len(world.members) != world.replicas
-    return is_far or is_changing or bool(world.etcd.alarms)
+    return is_far or is_changing or bool(world.etcd.alarms or world.record.joining)
 
 
 def _needs_another_volume(cluster, blocker):
