@@ -120,7 +120,8 @@ async def run(settings: Settings) -> None:
                 await asyncio.wait((leading, watches, signalled), return_when=asyncio.FIRST_COMPLETED)
             finally:
                 shutdown.enter_context(exit_if_slow("shutting down"))
-                failed = leading.exception() if leading.done() else None
+                # If a watch fails, kopf cancels all newer tasks.
+                failed = leading.exception() if leading.done() and not leading.cancelled() else None
                 await stop([leading])
                 await _release(lease)
         # kopf waits for all newer tasks, even the tasks of open HTTP connections, so they must finish first.

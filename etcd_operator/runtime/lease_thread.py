@@ -80,7 +80,11 @@ class LeaseThread:
 
     async def release(self) -> None:
         """Release the Lease and end the thread. Call it after the last write. Raises KubeError."""
-        if self._thread is not None and not self._thread.done():
+        if self._thread is None or self._released.done():
+            return
+        if self._thread.cancelled():  # by kopf, after a watch has failed. That doesn't end the thread
+            self._released.set_result(None)
+        elif not self._thread.done():
             self._released.set_result(None)
             await self._thread
 

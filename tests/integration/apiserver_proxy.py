@@ -22,8 +22,8 @@ _GONE = {"type": "ERROR", "object": {"kind": "Status", "code": 410, "reason": "E
 class Proxy:
     """Watches pass nothing while `silent`, and end with 410 Gone when `expired` grows.
 
-    Paths that contain `throttled` get 429, except for the Lease. `passed` has the URL and the body of each response, or
-    of each part of a watch.
+    Paths that contain `throttled` get 429, except for the Lease. Those that end with `garbled` get an invalid list.
+    `passed` has the URL and the body of each response, or of each part of a watch.
     """
 
     server: ApiServer
@@ -31,6 +31,7 @@ class Proxy:
     silent: bool = False
     expired: int = 0
     throttled: str = ""
+    garbled: str = ""
     rejected: int = 0
     passed: list = field(default_factory=list)
 
@@ -40,6 +41,8 @@ class Proxy:
             self.rejected += 1
             body = {"kind": "Status", "code": 429, "reason": "TooManyRequests", "message": "try again later"}
             return web.json_response(body, status=429, headers={"Retry-After": "1"})
+        if self.garbled and request.path.endswith(self.garbled):
+            return web.json_response({"items": None})
         headers = {name: request.headers[name] for name in ("Accept", "Content-Type") if name in request.headers}
         url, data = self.server.url + request.path_qs, await request.read() or None
         async with session.request(request.method, url, headers=headers, data=data) as answer:

@@ -17,6 +17,7 @@ import pytest
 from e2e.support.apiserver import ApiServer, Json, RefusedError
 from etcd_operator.plan.model import REQUEUE_STABLE
 from etcd_operator.runtime.lease import LAST_KNOWN_REVISIONS
+from tests.integration.apiserver_proxy import proxied
 from tests.integration.operator_process import OperatorProcess, eventually, operator
 
 if TYPE_CHECKING:
@@ -240,6 +241,17 @@ def test_sigterm_stops_the_operator_and_releases_the_lease(place: OwnNamespace) 
         assert place.holder()
         assert replica.terminate() == 0
         assert place.holder() == ""
+
+
+def test_the_operator_exits_and_releases_the_lease_if_a_watch_crashes(place: OwnNamespace, tmp_path: Path) -> None:
+    with (
+        proxied(place.server, tmp_path) as proxy,
+        operator(proxy, tmp_path, lease_namespace=place.namespace, namespaces=(place.namespace,)) as replica,
+    ):
+        eventually(place.holder, what="the replica leads")
+        proxy.garbled, proxy.expired = "/jobs", 1
+        eventually(lambda: not replica.running, what="the replica exits")
+        assert (replica.process.returncode, place.holder()) == (1, "")
 
 
 def test_the_other_replica_takes_over_when_the_leader_stops(place: OwnNamespace) -> None:
