@@ -6,6 +6,7 @@ import asyncio
 import itertools
 from contextlib import ExitStack, asynccontextmanager
 from enum import IntEnum
+from math import inf
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 if TYPE_CHECKING:
@@ -18,6 +19,9 @@ AT_A_TIME = 24
 
 LONGEST = 1.0
 """Seconds after which a reconcile no longer counts toward the limit: it is waiting for responses and uses no CPU."""
+
+LAG = 0.1
+"""Seconds by which a timer may be late. Beyond that, the event loop is overloaded, and reconciles wait for the CPU."""
 
 
 class Priority(IntEnum):
@@ -35,11 +39,13 @@ TURNS = (Priority.CHANGED, Priority.CHANGED, Priority.ROUTINE, Priority.CHANGED,
 class Slots(Generic[Key]):
     """The slots for running reconciles, and the queue of waiting objects.
 
-    While the connections to the API server are `congested`, more reconciles would only make all of them slower.
+    While the connections to the API server are `congested` or the CPU is, more reconciles would only make all of them
+    slower, and each of them needs memory.
     """
 
     def __init__(self, places: int = AT_A_TIME, *, congested: Callable[[], bool] = lambda: False) -> None:
         self._congested = congested
+        self._congested_at = -inf
         self._free = places
         self._queues: dict[Priority, dict[Key, asyncio.Future[None]]] = {priority: {} for priority in Priority}
         self._turns = itertools.cycle(TURNS)
@@ -53,7 +59,9 @@ class Slots(Generic[Key]):
 
         def expire() -> None:
             nonlocal timer
-            if self._congested():
+            if self._congested() or loop.time() - timer.when() > LAG:
+                self._congested_at = loop.time()
+            if loop.time() - self._congested_at < LONGEST:  # congestion has gaps, and each would let more in
                 timer = loop.call_later(LONGEST, expire)
             else:
                 place.close()

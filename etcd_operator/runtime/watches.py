@@ -6,6 +6,7 @@ import asyncio
 import itertools
 import json
 import ssl
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import aiohttp
@@ -117,7 +118,7 @@ def _registry(workers: Mapping[Kind, Workers], *, nodes: bool) -> kopf.OperatorR
     async def login(**kwargs: Any) -> kopf.AiohttpSession | None:
         await asyncio.sleep(LOGIN_PAUSE if next(logins) else 0)
         found = kopf.login_with_service_account(**kwargs) or kopf.login_with_kubeconfig(**kwargs)
-        return None if found is None else _session(found)
+        return None if found is None else _session(found, partial(_note_lists, workers))
 
     async def cluster_changed(namespace: str | None, name: str | None, event: kopf.RawEvent, **_: Any) -> None:
         _wake(workers, Kind.CLUSTER, namespace, name, event)
@@ -204,21 +205,23 @@ def _watch_users(registry: kopf.OperatorRegistry, workers: Mapping[Kind, Workers
         _wake(workers, Kind.CLUSTER, namespace, body.get("spec", {}).get("clusterName"), event)
         _wake(workers, Kind.USER, namespace, name, event)
 
-    listed: dict[tuple[str | None, str | None], set[str]] = {}
+    listed: dict[tuple[str | None, str | None], tuple[set[str], int]] = {}
 
-    async def users_synced(
-        namespace: str | None, name: str | None, status: kopf.Status, event: kopf.RawEvent, **_: Any
-    ) -> None:
-        """A user that the cluster's status no longer lists isn't ready."""
-        users = {user["name"] for user in status.get("auth", {}).get("users", ())}
-        for user in users | listed.pop((namespace, name), set()):
+    async def users_synced(namespace: str | None, name: str | None, event: kopf.RawEvent, **_: Any) -> None:
+        """Wake the users that the status lists or has listed, if a ready one may be affected. The others poll."""
+        body: Json = dict(event["object"])
+        about, auth = body["metadata"], body.get("status", {}).get("auth", {})
+        users = {user["name"] for user in auth.get("users", ())}
+        state = hash((about["uid"], about["generation"], event["type"] == "DELETED", json.dumps(auth, sort_keys=True)))
+        users_before, state_before = listed.pop((namespace, name), (set(), None))
+        for user in users | users_before if state != state_before else ():
             _wake(workers, Kind.USER, namespace, user, event)
         if users and event["type"] != "DELETED":
-            listed[namespace, name] = users
+            listed[namespace, name] = users, state
 
     def cluster_gone(namespace: str, name: str) -> None:
         """A watch that has expired doesn't report the deletions that it has missed."""
-        for user in listed.pop((namespace, name), ()):
+        for user in listed.pop((namespace, name), ((), 0))[0]:
             workers[Kind.USER].wake(namespace, user)
 
     workers[Kind.CLUSTER].on_gone = cluster_gone
@@ -234,7 +237,18 @@ def _wake(
         workers[kind].wake(namespace, name, changed=event["type"] is not None)
 
 
-def _session(found: kopf.ConnectionInfo) -> kopf.AiohttpSession:
+async def _note_lists(
+    workers: Mapping[Kind, Workers], request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
+) -> aiohttp.ClientResponse:
+    """Tell the workers when a list has begun. For a thousand clusters, kopf needs minutes to pass on its objects."""
+    response = await send(request)
+    if request.url.query.keys().isdisjoint(("watch", "continue")):
+        for each in workers.values():
+            each.note_list()
+    return response
+
+
+def _session(found: kopf.ConnectionInfo, middleware: aiohttp.ClientMiddlewareType) -> kopf.AiohttpSession:
     """Return the HTTP session for kopf.
 
     kopf gives up if the API server rejects credentials that are equal to rejected ones, which also happens while its
@@ -244,7 +258,10 @@ def _session(found: kopf.ConnectionInfo) -> kopf.AiohttpSession:
     context = found.as_ssl_context()
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     session = aiohttp.ClientSession(
-        connector=aiohttp.TCPConnector(limit=0, ssl=context), headers=found.as_http_headers(), proxy=found.proxy_url
+        connector=aiohttp.TCPConnector(limit=0, ssl=context),
+        headers=found.as_http_headers(),
+        proxy=found.proxy_url,
+        middlewares=(middleware,),
     )
     return kopf.AiohttpSession(server=found.server, default_namespace=found.default_namespace, aiohttp_session=session)
 

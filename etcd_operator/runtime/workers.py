@@ -71,11 +71,15 @@ class SupportsProbe(Protocol):
 
 @dataclass(slots=True)
 class _Worker:
-    """`prober` is the reconciler if it supports probes, and `probing` has the task that runs them, if there is one."""
+    """`started_at` is when the last reconcile began.
+
+    `prober` is the reconciler if it supports probes, and `probing` has the task that runs them, if there is one.
+    """
 
     wake: asyncio.Event = field(default_factory=asyncio.Event)
     priority: Priority = Priority.ROUTINE
     active_at: float = field(default_factory=lambda: asyncio.get_running_loop().time())
+    started_at: float = -inf
     prober: SupportsProbe | None = None
     probing: tuple[asyncio.Task[None], ...] = ()
 
@@ -122,15 +126,22 @@ class Workers:
         self._slots = Slots[Key]() if slots is None else slots
         self._polling = Polling()
         self._leading = False
+        self._listed_at = inf
+
+    def note_list(self) -> None:
+        """Note that a watch has begun to list its objects. A reconcile that starts later sees all that it lists."""
+        self._listed_at = asyncio.get_running_loop().time()
 
     def wake(self, namespace: str, name: str, *, changed: bool = True) -> None:
-        """Reconcile the object now. If it has `changed`, it comes before routine work.
+        """Reconcile the object now. If it has `changed`, it comes before routine work. Otherwise it was only listed.
 
         Does nothing while another replica leads.
         """
         if not self._leading:
             return
         worker = self._workers.get((namespace, name))
+        if worker is not None and not changed and worker.started_at > self._listed_at:
+            return
         if worker is None:
             task = asyncio.create_task(self._run(namespace, name), name=f"{self._kind.value.kind} {namespace}/{name}")
             self._workers[namespace, name] = worker = _Worker()
@@ -201,6 +212,7 @@ class Workers:
                         await worker.stop_probing()
                         wake.clear()
                         taken, worker.priority = worker.priority, Priority.ROUTINE
+                        worker.started_at = asyncio.get_running_loop().time()
                         delay = await self._timed(reconciler, namespace)
                     if delay == inf and not wake.is_set():
                         return

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
+from etcd_operator.runtime import slots
 from etcd_operator.runtime.slots import LONGEST, Priority, Slots
 from tests.unit.virtual_time import now, run
 
@@ -94,6 +97,21 @@ def test_the_slot_of_a_cancelled_task_goes_to_the_next_one() -> None:
         race.tasks["cancelled with its slot"].cancel()
         await race.ends()
         assert race.began[-1] == "last"
+
+    run(scenario())
+
+
+def test_a_slow_task_keeps_its_slot_while_the_event_loop_is_overloaded():
+    async def scenario():
+        race = Race(1)
+        await race.start("slow", "next", lasting=60)
+        with pytest.MonkeyPatch.context() as patches:
+            patches.setattr(slots, "LAG", -1)
+            await asyncio.sleep(9)
+        assert race.began == ["slow"]
+        await asyncio.sleep(2 * LONGEST)
+        assert race.began == ["slow", "next"]
+        await race.ends()
 
     run(scenario())
 

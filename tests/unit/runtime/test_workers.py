@@ -257,6 +257,22 @@ def test_a_changed_cluster_keeps_its_priority_when_its_reconcile_fails() -> None
     run(scenario())
 
 
+def test_a_listed_cluster_is_reconciled_only_if_it_has_not_been_since_the_list_began() -> None:
+    async def scenario() -> None:
+        stand = Harness()
+        stand.exists("orders")
+        async with stand.leading():
+            await asyncio.sleep(1)
+            stand.workers.note_list()
+            for _ in range(3):
+                await asyncio.sleep(1)
+                stand.workers.wake("shop", "orders", changed=False)
+            await asyncio.sleep(1)
+            assert [round(at) for at in stand.reconcilers["orders"].at] == [0, 2]
+
+    run(scenario())
+
+
 def test_objects_that_sleep_for_long_do_not_slow_down_one_that_waits() -> None:
     polling = Polling()
     for number in range(2000):
