@@ -41,13 +41,14 @@ log:
   # json or text.
   format: json
 
-# The operator's resources. There is no CPU limit, because a throttled leader would lose its Lease.
+# The operator's resources. The memory limit is enough for 1,000 clusters; see docs/guides/sizing.md for the requests.
+# There is no CPU limit, because a throttled leader would lose its Lease.
 resources:
   requests:
     cpu: 50m
     memory: 128Mi
   limits:
-    memory: 512Mi
+    memory: 1Gi
 
 serviceAccount:
   # Whether the chart creates the ServiceAccount.
