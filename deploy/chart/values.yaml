@@ -41,7 +41,7 @@ log:
   # json or text.
   format: json
 
-# The operator's resources. The memory limit is enough for 1,000 clusters; see docs/guides/sizing.md for the requests.
+# The operator's resources. For more than a few clusters, raise the requests (docs/guides/sizing.md).
 # There is no CPU limit, because a throttled leader would lose its Lease.
 resources:
   requests:
