@@ -12,10 +12,10 @@ import pytest
 import yaml
 
 from e2e.bench.fleet.setup import ROOT, Fleet, generated, running
+from e2e.support.operator_process import OperatorProcess, eventually, operator
 from etcd_operator.api.certificates import ROTATE_CA
 from etcd_operator.runtime.intervals import SHORTEST_RESYNC
 from tests.integration.apiserver_proxy import Proxy, proxied
-from tests.integration.operator_process import OperatorProcess, eventually, operator
 
 CLUSTERS, FOREIGN_PODS = 12, 10_000
 

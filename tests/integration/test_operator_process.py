@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from e2e.support.apiserver import ApiServer, Json, RefusedError
+from e2e.support.operator_process import OperatorProcess, eventually, operator
 from etcd_operator.plan.model import REQUEUE_STABLE
 from etcd_operator.runtime.lease import LAST_KNOWN_REVISIONS
 from tests.integration.apiserver_proxy import proxied
-from tests.integration.operator_process import OperatorProcess, eventually, operator
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -18,8 +18,8 @@ from e2e.bench.fleet import detection, floor
 from e2e.bench.fleet.setup import Fleet, generated, running
 from e2e.bench.process import cpu_seconds, peak_rss_mib
 from e2e.bench.results import Goal, NotMeasuredError, Result, Run
+from e2e.support.operator_process import OperatorProcess, operator
 from etcd_operator.runtime.intervals import LONGEST_RESYNC, PROBE_EVERY, SHORTEST_RESYNC
-from tests.integration.operator_process import OperatorProcess, operator
 
 SIZES = (100, 1000)
 CLUSTERS = report.FOLDER / "fleet-clusters.jsonl"
