@@ -249,8 +249,13 @@ def test_the_operator_exits_and_releases_the_lease_if_a_watch_crashes(place: Own
         operator(proxy, tmp_path, lease_namespace=place.namespace, namespaces=(place.namespace,)) as replica,
     ):
         eventually(place.holder, what="the replica leads")
-        proxy.garbled, proxy.expired = "/jobs", 1
-        eventually(lambda: not replica.running, what="the replica exits")
+        proxy.garbled = "/pods"
+
+        def has_exited():
+            proxy.expired += 1  # each watch that is open lists its objects again
+            return not replica.running
+
+        eventually(has_exited, what="the replica exits")
         assert (replica.process.returncode, place.holder()) == (1, "")
 
 
