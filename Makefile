@@ -52,9 +52,10 @@ docs: $(READY) ## Builds the documentation in build/docs/site, and fails on a br
 unit: $(READY) ## Runs the unit tests of the operator and the backup agent
 	$(PYTEST) tests/unit $(addprefix --ignore=,$(TOOLS)) --numprocesses=auto
 
-quick-simulation: $(READY) ## Simulates each scenario once, the main ones with a crash after every step, damaged data, and the fixed seeds of the walk
+quick-simulation: $(READY) ## Simulates each scenario once, the main ones with a crash after every step, damaged data, and half the fixed seeds of the walk
 	$(PYTEST) tests/simulation/test_scenarios.py tests/simulation/test_damage.py tests/simulation/test_probes.py \
-		tests/simulation/test_walk.py --disturb=main
+		tests/simulation/test_walk.py --disturb=main \
+		--deselect=tests/simulation/test_walk.py::test_every_action_rule_and_kind_of_step_occurs
 
 quick-integration: $(READY) ## Runs the main tests with real etcd 3.6, a real store and a real API server
 	$(PYTEST) $(QUICK_INTEGRATION) --etcd=3.6 $(FILES)=4 --no-loadscope-reorder

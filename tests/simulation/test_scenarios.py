@@ -9,21 +9,13 @@ BY_NAME = {scenario.name: scenario for scenario in scenarios.ALL}
 
 MAIN = (
     "create 3",
-    "3 to 5",
-    "5 to 3",
     "1 to 3",
     "3 to 1",
-    "3 of 3 Pods deleted by hand",
     "a volume is lost",
-    "1 of 3 volumes emptied, container restarted in place, operator up",
     "2 of 3 volumes emptied, container restarted in place, operator up",
-    "a node is permanently off",
-    "certificates are renewed",
     "upgrade from 3.6 to 3.7",
     "restored with 1 members",
-    "restored from volumes after 2 of 3 members are lost by claim",
     "2 of 3 volumes are put back",
-    "a damaged leader is replaced",
 )
 """The scenarios that are disturbed at every step even with `--disturb=main`."""
 

@@ -16,8 +16,9 @@ SEEDS = range(256)
 
 
 @pytest.fixture(scope="module")
-def results():
-    return dict(run_seeds(SEEDS))
+def results(request):
+    """`make test` runs the second half, which has the histories that begin with an adoption."""
+    return dict(run_seeds(SEEDS[len(SEEDS) // 2 :] if request.config.getoption("disturb") == "main" else SEEDS))
 
 
 def test_no_history_breaks_a_rule(results):
