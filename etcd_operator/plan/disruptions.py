@@ -20,6 +20,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.plan.rules.adoption import hand_over
 from etcd_operator.plan.rules.corruption import compare_before_change, compare_hashes, repair_corruption
 from etcd_operator.plan.rules.defragmentation import await_round, repair_no_space
@@ -50,6 +51,7 @@ AS_GUEST: tuple[Callable[[ClusterState], Plan | None], ...] = (hand_over, reconf
 """The only disruptions beside the old members of an adoption. A stopped old member counts until it is removed."""
 
 
+@cached_by_identity
 def disruptions(state: ClusterState) -> list[Plan]:
     """Return the proposals that only wait, followed by the winner if there is one.
 

@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.etcd.versions import knows_flag, parse_version, running_version
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.model import Plan
@@ -89,6 +90,7 @@ class ClusterState:
         spec = _with_version(spec, record.target_version)
         return replace(spec, etcd=replace(spec.etcd, snapshot_count=1)) if record.force_snapshots else spec
 
+    @cached_by_identity
     def spec_of(self, member: str) -> ClusterSpec:
         """Return `spec` with the member's own TLS, the size of the volume that it has or will get, and a safe image."""
         claim = self.observed.claims.get(member)

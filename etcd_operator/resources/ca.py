@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_operator import pki
 from etcd_operator.api.certificates import RETIRE_CA, RotationStage
 from etcd_operator.api.cluster import ClientTLS, PeerTLS
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.trust import CLIENT, PEER, generation_key
@@ -56,6 +57,7 @@ def cas_of(identity: Identity, tls: TLS) -> dict[str, str]:
     return peer if tls.client is ClientTLS.OFF else {**peer, CLIENT: identity.client_ca_secret}
 
 
+@cached_by_identity
 def read_authorities(observed: Observation) -> Authorities:
     """Return the CAs of the cluster."""
     found = Authorities({}, {})

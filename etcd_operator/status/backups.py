@@ -11,6 +11,7 @@ from etcd_operator.api.backup import BackupPhase, RestoreTests
 from etcd_operator.api.conditions import Reason
 from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.api.times import timestamp
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.store_check import in_store, outdated_test
@@ -55,6 +56,7 @@ class BackupHealth:
         }
 
 
+@cached_by_identity
 def backup_health(observed: Observation) -> BackupHealth:
     """Judge the cluster's backups."""
     settings, backups = observed.cluster.spec.backup, observed.backups

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unauthorized, Unknown
@@ -44,6 +45,7 @@ class Health:
         return self.healthy - quorum(self.voters)
 
 
+@cached_by_identity
 def health(observed: Observation) -> Health:
     """Return the health of the voters in etcd's member list, or in the record if the list is unknown."""
     joining = observed.cluster.record.joining
@@ -85,6 +87,7 @@ def is_hibernated(observed: Observation, state: Health) -> bool:
     return not observed.cluster.spec.replicas and (state.has_quorum is False or (stops and not state.has_quorum))
 
 
+@cached_by_identity
 def members(observed: Observation) -> list[tuple[str, Member | None]]:
     """Return all members by name with etcd's entry, except for the old members of an adoption.
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.cluster import IfMissing, WhenScaled
 from etcd_operator.api.conditions import WarningReason
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.spread import crowding
@@ -37,6 +38,7 @@ class StatusWarning:
     message: str
 
 
+@cached_by_identity
 def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
     """Return everything that a user should change although the cluster runs."""
     found = {

@@ -13,18 +13,10 @@ from etcd_operator.controllers import cluster
 from etcd_operator.etcd.versions import parse_version
 from etcd_operator.observe import parse
 from etcd_operator.plan.check import ConflictingPlansError
-from etcd_operator.plan.disruptions import disruptions
-from etcd_operator.plan.facts import defragmentation
-from etcd_operator.plan.facts.ca import unusable_cas
-from etcd_operator.plan.facts.rollout import next_restart
-from etcd_operator.plan.state import ClusterState
 from etcd_operator.record import read_record
 from etcd_operator.resources import admitted, names, settings
-from etcd_operator.resources.ca import read_authorities
 from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.quantity import whole_number
-from etcd_operator.status import health
-from etcd_operator.status.warnings import warnings
 from tests.simulation.invariants import Violated
 
 if TYPE_CHECKING:
@@ -40,12 +32,6 @@ _OF_OBJECTS = (
 )
 """Their arguments are Kubernetes objects or parts of them. The simulated API server never changes one in place."""
 
-_OF_OBSERVATIONS = (
-    *(read_authorities, warnings, health.health, health.members),
-    *(disruptions, next_restart, unusable_cas, defragmentation.need, defragmentation.databases),
-)
-"""A reconcile calls these several times with the same frozen arguments."""
-
 _OF_VALUES = (whole_number, parse_version, names.member_of, names.peer_url, settings.pin_of, settings.made_of)
 
 
@@ -54,7 +40,6 @@ def cached(*, plans: bool = True) -> Iterator[None]:
     """Cache during the block. With `plans`, the operator plans once for all failures of the same reconcile."""
     faster = {
         **{function: _by_identity(function, size=2000) for function in _OF_OBJECTS},
-        **{function: _by_identity(function, size=20) for function in _OF_OBSERVATIONS},
         **{function: lru_cache(maxsize=2000)(function) for function in _OF_VALUES},
         settings.changed_since: _by_equality(settings.changed_since),
     }
@@ -67,7 +52,6 @@ def cached(*, plans: bool = True) -> Iterator[None]:
             for name, value in list(vars(module).items()):
                 if id(value) in by_id:
                     patches.setattr(module, name, by_id[id(value)])
-        patches.setattr(ClusterState, "spec_of", _by_identity(ClusterState.spec_of, size=50))
         if plans:
             patches.setattr(cluster, "plan", _once_per_observation(cluster.plan))
         yield

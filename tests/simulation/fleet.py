@@ -17,8 +17,9 @@ from pathlib import Path
 import structlog
 
 from etcd_operator.api.times import timestamp
+from etcd_operator.controllers.user import UserObservation, user_status
 from etcd_operator.etcd import rpc_pb2 as rpc
-from etcd_operator.observe.users import UsersReader
+from etcd_operator.observe.users import UsersReader, parse_user
 from etcd_operator.resources.backup import scheduled_backup
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import Identity
@@ -49,6 +50,8 @@ def stable_cluster(namespace, loop):
     observed = loop.run_until_complete(one.operator.observe())
     one.cluster["spec"] = {**one.cluster["spec"], "backup": backup_settings(schedule=f"0 {LAST_BACKUP.hour} * * *")}
     objects = [(kind.name, body) for (kind, place, _), body in one.server.objects.items() if place]
+    for user in (body for kind, body in objects if kind == Kind.USER.name):
+        user["status"] = user_status(UserObservation(parse_user(user), {}, observed.cluster, NOW))
     identity = Identity(NAME, namespace, observed.cluster.meta.uid)
     objects += [(Kind.BACKUP.name, _backup(identity, one.status, days)) for days in range(BACKUPS)]
     members = {at.tls.server_name: _member(observed, name) for name, at in observed.etcd.endpoints.items()}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.resources.ca import ca_names, cas_of
 from etcd_operator.resources.secret import CLIENT_CA, PEER_CA
 from etcd_operator.resources.settings import built_with
@@ -41,6 +42,7 @@ def may_rotate(state: ClusterState, name: str) -> bool:
     return all(name in cas_of(state.identity, tls).values() for tls in (state.spec.tls, state.spec.requested_tls))
 
 
+@cached_by_identity
 def unusable_cas(state: ClusterState) -> dict[str, str]:
     """Return why a CA can't issue certificates, by the name of its Secret.
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.times import duration
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.etcd.client import NO_SPACE
 from etcd_operator.etcd.versions import defragmentation_defect, running_version
 from etcd_operator.plan.facts.window import is_open, now
@@ -69,6 +70,7 @@ class Repair(Enum):
     DISARM = auto()
 
 
+@cached_by_identity
 def databases(state: ClusterState, membership: Membership) -> dict[str, Database]:
     """Return the database of each voter that serves."""
     found = {}
@@ -89,6 +91,7 @@ def request(state: ClusterState) -> str:
     return "" if value == state.record.maintenance.request else value
 
 
+@cached_by_identity
 def need(state: ClusterState, membership: Membership) -> Need | None:
     """Return the round that should begin; None if none should."""
     found = databases(state, membership)

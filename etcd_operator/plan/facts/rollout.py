@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.etcd.quorum import may_stop, quorum
 from etcd_operator.observation import Cause
 from etcd_operator.plan.facts.images import wrong_images
@@ -85,6 +86,7 @@ def too_large_database(state: ClusterState, membership: Membership, member: str)
     return largest if tuning(state.spec_of(member)).quota <= largest else None
 
 
+@cached_by_identity
 def next_restart(state: ClusterState, membership: Membership) -> NextRestart | None:
     """Return the next restart; None if all members are as specified, or if members are joining or leaving."""
     if membership.unmanaged or membership.learners or state.record.removing is not None:

@@ -9,6 +9,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.caching import cached_by_identity
 from etcd_operator.etcd.auth import ROOT, AuthStore
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.ca import unusable_cas
@@ -31,6 +32,7 @@ def has_own_secret(observed: Observation, user: User) -> bool:
     return secret is None or (secret.meta.owner == user.meta.uid and not secret.meta.deleting)
 
 
+@cached_by_identity
 def saved_credentials(observed: Observation, user: User) -> Credentials:
     """Return the credentials of a user, except those that were revoked: the Secret may be an old copy.
 
