@@ -1,30 +1,27 @@
-"""Implements `EtcdClient` with one gRPC channel per member, which is reused between reconciles."""
+"""Implements `EtcdClient` with gRPC."""
 
 import asyncio
 import time
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass, field
 from http import HTTPStatus
-from typing import Any, Generic, TypeVar
+from typing import TypeVar
 
 import aiohttp
-import grpc
 from google.protobuf.message import Message
 
-from etcd_operator.cancellation import cancellable, deadline
+from etcd_operator.cancellation import deadline
 from etcd_operator.etcd import rpc_pb2
 from etcd_operator.etcd.auth import AuthChange, AuthStatus, Permission
 from etcd_operator.etcd.auth_messages import names_of, permission_of, request_for
-from etcd_operator.etcd.client import Endpoint, KeyspaceHash, Login, Member, MemberList, Read, Samples, Status, Tls
+from etcd_operator.etcd.channels import Call, Channels
+from etcd_operator.etcd.client import Endpoint, KeyspaceHash, Login, Member, MemberList, Read, Samples, Status
 from etcd_operator.etcd.errors import (
-    NOT_RESOLVED,
     EtcdError,
     Refusal,
     RefusedError,
     UnansweredError,
     UnreachableError,
     WrongClusterError,
-    error_of,
 )
 from etcd_operator.etcd.metrics import read_metrics
 
@@ -40,78 +37,30 @@ FAILED_CONNECTIONS = 3
 
 _AUTH = "/etcdserverpb.Auth/"
 
-_OPTIONS = (
-    # Connect to Pods directly, even if the environment sets a proxy.
-    ("grpc.enable_http_proxy", 0),
-    # The planner decides about retries, after observing the result.
-    ("grpc.enable_retries", 0),
-    # Otherwise, channels to the same address share a connection, whose backoff outlives the member.
-    ("grpc.use_local_subchannel_pool", 1),
-    # A starting member is reached within 0.1 s. An absent one costs at most one attempt per second.
-    ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.max_reconnect_backoff_ms", 1000),
-    # Timeout of a connection attempt with its TLS handshake. Shorter than the usual timeout of a call, 3 s.
-    ("grpc.min_reconnect_backoff_ms", 2000),
-    # Sets TCP_USER_TIMEOUT to the second value: a node without power is detected 3 s after sending a packet.
-    # Send pings only during calls, because etcd disconnects clients that ping idle connections.
-    ("grpc.keepalive_time_ms", 30_000),
-    ("grpc.keepalive_timeout_ms", 3000),
-    # An old member of an adoption has a name, which leads to another address after its restart.
-    ("grpc.dns_min_time_between_resolutions_ms", 1000),
-    # Responses are small. Limit them in case the port isn't etcd's.
-    ("grpc.max_receive_message_length", 4 * 1024 * 1024),
-    ("grpc.http2.bdp_probe", 0),
-)
-
-
-@dataclass(frozen=True, slots=True)
-class _Call(Generic[_Reply]):
-    path: str
-    reply: type[_Reply]
-    changes: bool = False
-
-
-_STATUS = _Call("/etcdserverpb.Maintenance/Status", rpc_pb2.StatusResponse)
-_HASH_KV = _Call("/etcdserverpb.Maintenance/HashKV", rpc_pb2.HashKVResponse)
-_MOVE_LEADER = _Call("/etcdserverpb.Maintenance/MoveLeader", rpc_pb2.MoveLeaderResponse, changes=True)
-_DOWNGRADE = _Call("/etcdserverpb.Maintenance/Downgrade", rpc_pb2.DowngradeResponse, changes=True)
-_ALARM = _Call("/etcdserverpb.Maintenance/Alarm", rpc_pb2.AlarmResponse, changes=True)
-_MEMBER_LIST = _Call("/etcdserverpb.Cluster/MemberList", rpc_pb2.MemberListResponse)
-_MEMBER_ADD = _Call("/etcdserverpb.Cluster/MemberAdd", rpc_pb2.MemberAddResponse, changes=True)
-_MEMBER_REMOVE = _Call("/etcdserverpb.Cluster/MemberRemove", rpc_pb2.MemberRemoveResponse, changes=True)
-_MEMBER_UPDATE = _Call("/etcdserverpb.Cluster/MemberUpdate", rpc_pb2.MemberUpdateResponse, changes=True)
-_MEMBER_PROMOTE = _Call("/etcdserverpb.Cluster/MemberPromote", rpc_pb2.MemberPromoteResponse, changes=True)
-_RANGE = _Call("/etcdserverpb.KV/Range", rpc_pb2.RangeResponse)
-_COMPACT = _Call("/etcdserverpb.KV/Compact", rpc_pb2.CompactionResponse, changes=True)
-_AUTHENTICATE = _Call(f"{_AUTH}Authenticate", rpc_pb2.AuthenticateResponse)
-_PUT = _Call("/etcdserverpb.KV/Put", rpc_pb2.PutResponse, changes=True)
-
-
-@dataclass(slots=True)
-class _Line:
-    """The channel to a member, and its settings. `failures` counts the new connections since `connected_at`.
-
-    `session` is the last login on it, with its token.
-    """
-
-    address: str
-    tls: Tls | None
-    channel: Any
-    connected_at: float
-    failures: int = 0
-    session: tuple[Login, str] | None = field(default=None, repr=False)
-    logging_in: asyncio.Lock = field(default_factory=asyncio.Lock)
+_STATUS = Call("/etcdserverpb.Maintenance/Status", rpc_pb2.StatusResponse)
+_HASH_KV = Call("/etcdserverpb.Maintenance/HashKV", rpc_pb2.HashKVResponse)
+_MOVE_LEADER = Call("/etcdserverpb.Maintenance/MoveLeader", rpc_pb2.MoveLeaderResponse, changes=True)
+_DOWNGRADE = Call("/etcdserverpb.Maintenance/Downgrade", rpc_pb2.DowngradeResponse, changes=True)
+_ALARM = Call("/etcdserverpb.Maintenance/Alarm", rpc_pb2.AlarmResponse, changes=True)
+_MEMBER_LIST = Call("/etcdserverpb.Cluster/MemberList", rpc_pb2.MemberListResponse)
+_MEMBER_ADD = Call("/etcdserverpb.Cluster/MemberAdd", rpc_pb2.MemberAddResponse, changes=True)
+_MEMBER_REMOVE = Call("/etcdserverpb.Cluster/MemberRemove", rpc_pb2.MemberRemoveResponse, changes=True)
+_MEMBER_UPDATE = Call("/etcdserverpb.Cluster/MemberUpdate", rpc_pb2.MemberUpdateResponse, changes=True)
+_MEMBER_PROMOTE = Call("/etcdserverpb.Cluster/MemberPromote", rpc_pb2.MemberPromoteResponse, changes=True)
+_RANGE = Call("/etcdserverpb.KV/Range", rpc_pb2.RangeResponse)
+_COMPACT = Call("/etcdserverpb.KV/Compact", rpc_pb2.CompactionResponse, changes=True)
+_PUT = Call("/etcdserverpb.KV/Put", rpc_pb2.PutResponse, changes=True)
 
 
 class GrpcEtcdClient:
     """Calls etcd over the network. Create, use and close it in one event loop, one for each cluster."""
 
     def __init__(self) -> None:
-        self._lines: dict[str, _Line] = {}
+        self._channels = Channels()
 
     async def status(self, at: Endpoint, *, within: float) -> Status:
         """Maintenance.Status."""
-        reply = await self._ask(at, _STATUS, rpc_pb2.StatusRequest(), within=within)
+        reply = await self._channels.ask(at, _STATUS, rpc_pb2.StatusRequest(), within=within)
         _require(at, _STATUS, reply.header)
         return Status(
             cluster_id=reply.header.cluster_id,
@@ -154,7 +103,7 @@ class GrpcEtcdClient:
 
     async def connection_problem(self, at: Endpoint, *, within: float) -> str | None:
         """Maintenance.Status on a channel of its own. With TLS 1.3, only an answer shows that it was accepted."""
-        line = self._lines.get(at.member)
+        line = self._channels.lines.get(at.member)
         if line is None or time.monotonic() < line.connected_at + RECONNECT_EVERY:
             return None
         client = GrpcEtcdClient()
@@ -172,12 +121,12 @@ class GrpcEtcdClient:
 
     def doubts_connections(self) -> bool:
         """See `EtcdClient.doubts_connections`."""
-        return any(line.failures for line in self._lines.values())
+        return any(line.failures for line in self._channels.lines.values())
 
     async def member_list(self, at: Endpoint, *, within: float) -> MemberList:
         """Cluster.MemberList, linearizable."""
         request = rpc_pb2.MemberListRequest(linearizable=True)
-        reply = await self._ask(at, _MEMBER_LIST, request, within=within)
+        reply = await self._channels.ask(at, _MEMBER_LIST, request, within=within)
         return _listed(at, _MEMBER_LIST, reply.header, reply.members)
 
     async def member_add(self, at: Endpoint, peer_url: str, *, learner: bool, within: float) -> Member:
@@ -224,7 +173,7 @@ class GrpcEtcdClient:
             request = rpc_pb2.AlarmRequest(
                 action=rpc_pb2.AlarmRequest.DEACTIVATE, memberID=found.memberID, alarm=found.alarm
             )
-            await self._ask(at, _ALARM, request, within=until - loop.time())
+            await self._channels.ask(at, _ALARM, request, within=until - loop.time())
 
     async def compact(self, at: Endpoint, revision: int, *, within: float) -> None:
         """KV.Compact, physical."""
@@ -232,14 +181,14 @@ class GrpcEtcdClient:
 
     async def hash_kv(self, at: Endpoint, revision: int, *, within: float) -> KeyspaceHash:
         """Maintenance.HashKV."""
-        reply = await self._ask(at, _HASH_KV, rpc_pb2.HashKVRequest(revision=revision), within=within)
+        reply = await self._channels.ask(at, _HASH_KV, rpc_pb2.HashKVRequest(revision=revision), within=within)
         _require(at, _HASH_KV, reply.header)
         return KeyspaceHash(hash=reply.hash, compact_revision=reply.compact_revision, revision=reply.header.revision)
 
     async def get(self, at: Endpoint, key: bytes, *, serializable: bool = False, within: float) -> Read:
         """KV.Range."""
         request = rpc_pb2.RangeRequest(key=key, serializable=serializable)
-        reply = await self._ask(at, _RANGE, request, within=within)
+        reply = await self._channels.ask(at, _RANGE, request, within=within)
         _require(at, _RANGE, reply.header)
         for found in reply.kvs:
             return Read(value=found.value, mod_revision=found.mod_revision, revision=reply.header.revision)
@@ -253,18 +202,14 @@ class GrpcEtcdClient:
 
     async def auth_status(self, at: Endpoint, *, within: float) -> AuthStatus:
         """Auth.AuthStatus."""
-        call = _Call(f"{_AUTH}AuthStatus", rpc_pb2.AuthStatusResponse)
-        reply = await self._ask(at, call, rpc_pb2.Empty(), within=within)
+        call = Call(f"{_AUTH}AuthStatus", rpc_pb2.AuthStatusResponse)
+        reply = await self._channels.ask(at, call, rpc_pb2.Empty(), within=within)
         _require(at, call, reply.header)
         return AuthStatus(reply.enabled, reply.authRevision)
 
     async def authenticate(self, at: Endpoint, login: Login, *, within: float) -> str:
         """Auth.Authenticate."""
-        request = rpc_pb2.AuthenticateRequest(name=login.user, password=login.password)
-        token = (await self._send(at, _AUTHENTICATE, request, None, within=within)).token
-        if not (token.isascii() and token.isprintable()):
-            raise RefusedError(_where(at, _AUTHENTICATE), "the token is malformed", reason=Refusal.OTHER)
-        return token
+        return await self._channels.log_in(at, login, within=within)
 
     async def metrics(self, at: Endpoint, names: Collection[str], *, within: float) -> Samples:
         """GET /metrics."""
@@ -284,120 +229,43 @@ class GrpcEtcdClient:
 
     async def permissions_of(self, at: Endpoint, role: str, *, within: float) -> frozenset[Permission]:
         """Auth.RoleGet."""
-        call = _Call(f"{_AUTH}RoleGet", rpc_pb2.AuthRoleGetResponse)
-        reply = await self._ask(at, call, rpc_pb2.AuthName(name=role), within=within)
+        call = Call(f"{_AUTH}RoleGet", rpc_pb2.AuthRoleGetResponse)
+        reply = await self._channels.ask(at, call, rpc_pb2.AuthName(name=role), within=within)
         _require(at, call, reply.header)
         return frozenset(map(permission_of, reply.perm))
 
     async def change_auth(self, at: Endpoint, change: AuthChange, *, within: float) -> None:
         """The call of Auth that makes `change`."""
         name, request = request_for(change)
-        await self._change(at, _Call(_AUTH + name, rpc_pb2.AuthChangeResponse, changes=True), request, within=within)
+        await self._change(at, Call(_AUTH + name, rpc_pb2.AuthChangeResponse, changes=True), request, within=within)
 
     async def _names(self, at: Endpoint, name: str, request: Message, *, within: float) -> tuple[str, ...]:
-        call = _Call(_AUTH + name, rpc_pb2.AuthNamesResponse)
-        reply = await self._ask(at, call, request, within=within)
+        call = Call(_AUTH + name, rpc_pb2.AuthNamesResponse)
+        reply = await self._channels.ask(at, call, request, within=within)
         _require(at, call, reply.header)
         return names_of(reply)
 
     async def retain_only(self, members: Collection[str]) -> None:
         """Close the channels of all other members. Calls on them fail with `UnansweredError`."""
-        for line in [self._lines.pop(member) for member in self._lines.keys() - set(members)]:
-            await line.channel.close()
+        await self._channels.retain_only(members)
 
     async def close(self) -> None:
         """Close all channels."""
         await self.retain_only(())
 
-    async def _change(self, at: Endpoint, call: _Call[_Reply], request: Message, *, within: float) -> _Reply:
+    async def _change(self, at: Endpoint, call: Call[_Reply], request: Message, *, within: float) -> _Reply:
         """Verify the cluster ID before sending a change. The ID in the response would come too late."""
         loop = asyncio.get_running_loop()
         until = loop.time() + within
         if at.cluster_id is not None:
             await self.status(at, within=within)
-        return await self._ask(at, call, request, within=until - loop.time())
-
-    async def _ask(self, at: Endpoint, call: _Call[_Reply], request: Message, *, within: float) -> _Reply:
-        """Send a call. If etcd rejects it for its user, nothing has happened, so it is sent again after a login."""
-        if at.login is None:
-            return await self._send(at, call, request, None, within=within)
-        loop, line = asyncio.get_running_loop(), await self._line(at)
-        until, session = loop.time() + within, line.session
-        token = session[1] if session is not None and session[0] == at.login else None
-        try:
-            return await self._send(at, call, request, token, within=within)
-        except RefusedError as error:
-            lacks_user = error.reason is Refusal.PERMISSION_DENIED and token is None
-            if error.reason is not Refusal.NOT_AUTHENTICATED and not lacks_user:
-                raise
-        async with line.logging_in:  # each login is an entry in etcd's log, so parallel calls share one
-            if line.session is None or line.session is session:
-                line.session = at.login, await self.authenticate(at, at.login, within=until - loop.time())
-            token = line.session[1]
-        return await self._send(at, call, request, token, within=until - loop.time())
-
-    async def _send(
-        self, at: Endpoint, call: _Call[_Reply], request: Message, token: str | None, *, within: float
-    ) -> _Reply:
-        channel, metadata = (await self._line(at)).channel, None if token is None else (("token", token),)
-        ask = channel.unary_unary(call.path, request_serializer=_serialize, response_deserializer=call.reply.FromString)
-        try:
-            with cancellable():
-                reply: _Reply = await ask(request, timeout=within, metadata=metadata)
-        except grpc.aio.AioRpcError as error:
-            connected = channel.get_state() is grpc.ChannelConnectivity.READY
-            if (error.details() or "").startswith(NOT_RESOLVED):  # the channel would retry after up to two minutes
-                await self.retain_only(self._lines.keys() - {at.member})
-            raise error_of(
-                _where(at, call),
-                code=error.code().name,
-                text=error.details() or "",
-                connected=connected,
-                changes=call.changes,
-            ) from error
-        except asyncio.CancelledError:
-            # gRPC also raises this if the channel is closed during a call. Only a cancelled task may see it.
-            task = asyncio.current_task()
-            if task is None or task.cancelling():
-                raise
-            raise UnansweredError(_where(at, call), "connection closed", outcome_unknown=call.changes) from None
-        return reply
-
-    async def _line(self, at: Endpoint) -> _Line:
-        """Return the channel to a member, or open a new one if its address or the credentials have changed."""
-        line = self._lines.get(at.member)
-        if line is not None and (line.address, line.tls) == (at.address, at.tls):
-            return line
-        opened = self._lines[at.member] = _Line(at.address, at.tls, _open(at), connected_at=time.monotonic())
-        if line is not None:
-            await line.channel.close()
-        return opened
+        return await self._channels.ask(at, call, request, within=until - loop.time())
 
 
-def _open(at: Endpoint) -> Any:
-    target = f"dns:///{at.address}"  # otherwise gRPC would take a host such as "unix" for a scheme
-    if at.tls is None:
-        return grpc.aio.insecure_channel(target, options=_OPTIONS)
-    credentials = grpc.ssl_channel_credentials(
-        root_certificates=at.tls.ca, private_key=at.tls.key, certificate_chain=at.tls.certificate
-    )
-    name = at.tls.server_name
-    options = _OPTIONS if name is None else (*_OPTIONS, ("grpc.ssl_target_name_override", name))
-    return grpc.aio.secure_channel(target, credentials, options=options)
-
-
-def _serialize(request: Message) -> bytes:
-    return request.SerializeToString()
-
-
-def _where(at: Endpoint, call: _Call[_Reply]) -> str:
-    return f"{at.member} at {at.address}, {call.path.rpartition('/')[2]}"
-
-
-def _require(at: Endpoint, call: _Call[_Reply], header: rpc_pb2.ResponseHeader) -> None:
+def _require(at: Endpoint, call: Call[_Reply], header: rpc_pb2.ResponseHeader) -> None:
     if at.cluster_id is not None and header.cluster_id != at.cluster_id:
         raise WrongClusterError(
-            _where(at, call),
+            call.describe(at),
             expected=at.cluster_id,
             answered=header.cluster_id,
             outcome_unknown=call.changes,
@@ -405,7 +273,7 @@ def _require(at: Endpoint, call: _Call[_Reply], header: rpc_pb2.ResponseHeader) 
 
 
 def _listed(
-    at: Endpoint, call: _Call[_Reply], header: rpc_pb2.ResponseHeader, members: Iterable[rpc_pb2.Member]
+    at: Endpoint, call: Call[_Reply], header: rpc_pb2.ResponseHeader, members: Iterable[rpc_pb2.Member]
 ) -> MemberList:
     _require(at, call, header)
     return MemberList(
