@@ -122,14 +122,16 @@ async def ask(
     A member without a leader answers for the member list only after an election. If the cluster `lacked_quorum` in the
     last reconcile, none is awaited, because that would delay each step of a restore.
     """
+    list_within = within
     if lacked_quorum:
         first = await _or_error(etcd.status(endpoint, within=within))
-        is_silent = isinstance(first, UnreachableError | UnansweredError)
-        if is_silent or (not isinstance(first, EtcdError) and not first.leader_id):
-            within = SHORT_DEADLINE
+        if isinstance(first, UnreachableError | UnansweredError):
+            within = list_within = SHORT_DEADLINE
+        elif not isinstance(first, EtcdError) and not first.leader_id:
+            list_within = SHORT_DEADLINE
     status, agreed, reads_ok = await asyncio.gather(
         _or_error(etcd.status(endpoint, within=within)),
-        _or_error(etcd.member_list(endpoint, within=within)),
+        _or_error(etcd.member_list(endpoint, within=list_within)),
         etcd.reads_ok(endpoint, within=within) if starts else _not_asked(),
     )
     # Its metrics port does not say of which cluster it is.

@@ -173,10 +173,10 @@ def _fail(what: str, *arguments: object) -> NoReturn:
 class FakeEtcd:
     """The part of `EtcdClient` that a reconcile uses. Members without an entry in `statuses` are unreachable.
 
-    `asked` has the endpoint of each status call, and `timeouts` the last timeout for each member. `serving_reads` has
-    the members whose metrics port reports that reads work, and `asked_at_metrics_port` those whose metrics port was
-    asked. Members in `in_other_cluster` belong to another cluster, and those in `rejecting` have authentication
-    enabled.
+    `asked` has the endpoint of each status call. `timeouts` has the last timeout for each member's status, and
+    `list_timeouts` for its member list. `serving_reads` has the members whose metrics port reports that reads work, and
+    `asked_at_metrics_port` those whose metrics port was asked. Members in `in_other_cluster` belong to another cluster,
+    and those in `rejecting` have authentication enabled.
 
     `changes` has all changes and the member that was asked for each, such as ("orders-bbbbb", "remove", 7). `refusal`
     is the error that all members raise for a change, or only those in `rejecting_changes` if there are any.
@@ -186,6 +186,7 @@ class FakeEtcd:
     lists: dict[str, MemberList] = field(default_factory=dict)
     asked: list[Endpoint] = field(default_factory=list)
     timeouts: dict[str, float] = field(default_factory=dict)
+    list_timeouts: dict[str, float] = field(default_factory=dict)
     changes: list[tuple[str, str, str | int]] = field(default_factory=list)
     refusal: EtcdError | None = None
     rejecting_changes: set[str] = field(default_factory=set)
@@ -211,6 +212,7 @@ class FakeEtcd:
     async def member_list(self, at: Endpoint, *, within: float) -> MemberList:
         """See `EtcdClient.member_list`."""
         assert within > 0
+        self.list_timeouts[at.member] = within
         if at.member not in self.lists:
             raise UnreachableError(f"{at.member}, MemberList", "connection refused")
         if at.member in self.rejecting:

@@ -215,7 +215,8 @@ async def test_no_election_is_awaited_once_the_quorum_is_known_to_be_lost(status
     etcd = answering(*MEMBERS[:2])
     etcd.statuses[MEMBERS[0]] = replace(etcd.statuses[MEMBERS[0]], leader_id=0)
     await read(etcd, with_status(an_observation(Stage.STABLE), status))
-    assert etcd.timeouts == {MEMBERS[0]: deadline, MEMBERS[1]: DEADLINE, MEMBERS[2]: deadline}
+    assert etcd.list_timeouts == {MEMBERS[0]: deadline, MEMBERS[1]: DEADLINE, MEMBERS[2]: deadline}
+    assert etcd.timeouts == {MEMBERS[0]: DEADLINE, MEMBERS[1]: DEADLINE, MEMBERS[2]: deadline}
 
 
 async def test_the_metrics_port_of_a_member_of_another_cluster_is_ignored() -> None:
