@@ -19,6 +19,7 @@ from e2e.support.store import Store
 from e2e.support.subscriber import subscribed
 from e2e.support.waiting import eventually
 from e2e.support.writer import Writer
+from etcd_operator.api.adoption import CONSENT_KEY
 
 NEXT_VERSION = "3.7.5"
 
@@ -58,9 +59,12 @@ def _adopted(source, folder):
         source.move_applications(shop)
         finish(shop)
         assert _listed(application) == (cluster_id, dict.fromkeys(shop.members(), True))
+    follow_advice(shop, "RemoveField")
     shop.change(bootstrap=None, tls={"peer": "Mutual"})
     all_members_have_the_same_data(shop.becomes_healthy())
     assert all(url.startswith("https:") for url in _peer_urls(shop))
+    with shop.etcd() as etcd:
+        assert etcd.get(CONSENT_KEY) is None
     return shop
 
 

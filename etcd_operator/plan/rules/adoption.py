@@ -14,7 +14,6 @@ Our members join and leave by the usual rules, within the limits of facts/adopti
 
 from __future__ import annotations
 
-import json
 import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
@@ -262,17 +261,17 @@ def _awaited(state: ClusterState, membership: Membership) -> Plan:
 def next_step(state: ClusterState) -> NextStep | None:
     """Return what the user has to do next for the adoption; None if it is the operator's turn."""
     cluster, adoption = state.observed.cluster, state.record.adoption
-    etcd = f"kubectl -n {cluster.namespace} %s etcd {cluster.meta.name}"
     if cluster.spec.bootstrap.adopt is None or (adoption is None and not cluster.checks_source):
         return None
     if adoption.phase is Phase.CANCELLED if adoption else _stage(state) is AdoptionStage.CANCEL:
-        message = f"Delete the EtcdCluster with {etcd % 'delete'}, and then run etcdctl del {CONSENT_KEY} in the source"
+        delete = f"kubectl -n {cluster.namespace} delete etcd {cluster.meta.name}"
+        message = f"Delete the EtcdCluster with {delete}, and then run etcdctl del {CONSENT_KEY} in the source"
         return NextStep(NextAction.DELETE, f"The source is on its own. {message}{_delete_secrets(state)}")
     if adoption is None:
         source = state.observed.source
         asks = source.without_consent and not (source.views or source.is_kubernetes or source.taken)
         return NextStep(NextAction.CONSENT, consent_request(state.observed)) if asks else None
-    return _next_step(state, adoption, etcd % "patch")
+    return _next_step(state, adoption)
 
 
 def _delete_secrets(state: ClusterState) -> str:
@@ -281,7 +280,7 @@ def _delete_secrets(state: ClusterState) -> str:
     return f". Delete Secret {' and '.join(names)} too" if names else ""
 
 
-def _next_step(state: ClusterState, adoption: Adoption, patch: str) -> NextStep | None:
+def _next_step(state: ClusterState, adoption: Adoption) -> NextStep | None:
     if adoption.phase is Phase.COMPLETE:
         message = "You can remove bootstrap.adopt, and set tls.peer to Mutual in the same edit"
         return NextStep(
@@ -293,11 +292,10 @@ def _next_step(state: ClusterState, adoption: Adoption, patch: str) -> NextStep 
     if adoption.phase is Phase.HOLDING and _stage(state) is AdoptionStage.HOLD:
         if next(facts.commit_obstacles(state, membership), None) is not None:
             return None
-        finish = json.dumps({"spec": {"bootstrap": {"adopt": {"stage": "Finish"}}}}, separators=(",", ":"))
-        first = f"Move your applications to Service {state.identity.client_service}, and then finish"
+        first = f"Move your applications to Service {state.identity.client_service}, and then set"
         if not membership.voters:
-            first = "The new member has all data, and serves clients once you finish. Finish"
-        return NextStep(NextAction.FINISH, f"{first} with: {patch} --type=merge -p '{finish}'. To go back, use Cancel")
+            first = "The new member has all data, and serves clients once you finish. Set"
+        return NextStep(NextAction.FINISH, f"{first} bootstrap.adopt.stage to Finish. To go back, set it to Cancel")
     old = [each.name for each in adoption.source if each.name in membership.source]
     is_calm = membership.leader is not None and membership.healthy == membership.size and not membership.unmanaged
     would_remove = adoption.phase is Phase.DRAINING and not (state.spec.paused or hold(state, Operation.CHANGE_MEMBERS))

@@ -28,8 +28,7 @@ def show(kube: Kube, health: Health) -> None:
         table(rows, header=("OLD MEMBER", "ID", "STATE"))
         say()
     if (step := adoption.get("next")) and health.operator.running is not False:  # old advice may cost the quorum
-        message = re.sub(r" with: kubectl .*?\. (?=To go back)", ". ", step["message"])  # the command follows
-        say(Styled(f"Adoption: {adoption.get('phase', 'Checking')}.", BOLD), f" {message}")
+        say(Styled(f"Adoption: {adoption.get('phase', 'Checking')}.", BOLD), f" {step['message']}")
         for command in commands(kube, health, step):
             say("  $ ", Styled(command, BOLD))
         say()
