@@ -5,10 +5,10 @@ import pytest
 from etcd_operator.api.cluster import TLS, ClientTLS, PeerTLS
 from etcd_operator.record.adoption import OldMember
 from etcd_operator.resources.ownership import ADOPTED_FROM
-from kubectl_etcd import placement
+from kubectl_etcd import placement, status
 from kubectl_etcd.adopt import lost_status, progress
 from kubectl_etcd.errors import PluginError
-from tests.unit.plugin.recorded import DOWN, UP, FakeKube, a_health, objects
+from tests.unit.plugin.recorded import DOWN, FIRST, LEADER, SECOND, UP, FakeKube, a_health, answer, objects
 
 OLD = [OldMember(number + 1, f"old-{number}") for number in range(3)]
 GUEST, OWN = (TLS(ClientTLS.MUTUAL, PeerTLS.AUTO, guest=guest) for guest in (True, False))
@@ -62,3 +62,9 @@ def test_no_adoption_is_recorded_once_the_old_members_have_left(pods, others):
 def test_recover_refuses_if_the_phase_is_in_doubt(pods, others, words):
     with pytest.raises(PluginError, match=words):
         lost_status.recovered(_cluster(), pods, 2, others)
+
+
+def test_the_size_of_a_database_without_a_quota_is_shown_alone(capsys):
+    answers = {name: answer(quota=-1, size=2**21, in_use=2**20) for name in (LEADER, FIRST, SECOND)}
+    status.show_one(FakeKube(), a_health(answers=answers), None)
+    assert "  2.0Mi, 1.0Mi in use\n" in capsys.readouterr().out

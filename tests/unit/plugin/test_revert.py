@@ -1,6 +1,7 @@
 """What `history` and `revert` decide and say without a Pod."""
 
 import shlex
+from types import SimpleNamespace
 
 import pytest
 
@@ -89,3 +90,14 @@ def test_undo_takes_the_last_revert_and_never_an_older_one_in_its_place():
 def test_the_time_that_is_left(mode, retention, last, words):
     metrics = f"process_start_time_seconds 1e+03\netcd_debugging_mvcc_db_compaction_last {last}\n"
     assert words in compaction.sentence(mode, retention, metrics, 8200, 100)
+
+
+@pytest.mark.parametrize(("after", "said"), [(70, "was restored at revision 70"), (71, "revision 71 are compacted")])
+def test_history_says_whether_a_restore_or_a_compaction_ends_it(monkeypatch, capsys, after, said):
+    found = {"after": after, "oldestRevision": after, "revision": 80, "omitted": 0, "gaps": []}
+    monkeypatch.setattr(history, "Reader", lambda *_: SimpleNamespace(run=lambda *_: found))
+    restored = objects()
+    restored["EtcdCluster"]["status"]["restore"] = {"newRevision": 70}
+    spec = history.keys_of(a_health(), prefix="/a/", key=None)
+    history.show(FakeKube(), a_health(restored), spec, None, since=None, identity=None, flags=[])
+    assert said in capsys.readouterr().out
