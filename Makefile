@@ -36,7 +36,7 @@ test: $(READY) ## Runs the main tests, from the linter to a real Kubernetes; KUB
 
 # The mutants only get the processor time that all others leave, so they need longer than alone.
 test-all: $(READY) ## Runs all tests with all versions of etcd, and the mutants
-	MOMENTS=3 MUTANTS_WITHIN=3600 BESIDE="simulation mutants" \
+	SAMPLE=1 MUTANTS_WITHIN=3600 BESIDE="simulation mutants" \
 		tests/run-parts lint docs unit tools scenarios integration serial-scenarios
 
 lint: $(READY) ## Checks style, types and imports
@@ -66,8 +66,8 @@ quick-scenarios: $(READY) ## Takes a cluster from its creation to its restore, o
 tools: $(READY) ## Runs the unit tests of the benchmarks, the chaos test, the demo and the runner of the mutants
 	$(PYTEST) $(TOOLS) --numprocesses=auto
 
-simulation: $(READY) ## Runs the operator against a simulated Kubernetes and etcd, and crashes it after every step
-	$(PYTEST) tests/simulation $(if $(MOMENTS),--moments=$(MOMENTS))
+simulation: $(READY) ## Runs the operator against a simulated Kubernetes and etcd, and crashes it after every step; SAMPLE=1 for a part
+	$(PYTEST) tests/simulation $(if $(SAMPLE),--disturb=sample --moments=3)
 
 walk: $(READY) ## Simulates SEEDS=1000 new random histories, or those from FIRST; SEED=7 shows one, shrunk unless SHRINK=0
 	$(BIN)/python -m tests.simulation.walk $(if $(SEEDS),--seeds=$(SEEDS)) $(if $(FIRST),--first=$(FIRST)) \

@@ -22,7 +22,10 @@ TALLY = pytest.StashKey[Tally]()
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add `--disturb` and `--moments`."""
     parser.addoption(
-        "--disturb", choices=("all", "main"), default="all", help="which scenarios of test_scenarios.py are disturbed"
+        "--disturb",
+        choices=("all", "sample", "main"),
+        default="all",
+        help="which disturbances the scenarios outside MAIN get: all, a sample, or none",
     )
     parser.addoption("--moments", type=int, help="try each accident of test_every_moment.py at only so many moments")
 

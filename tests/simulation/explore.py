@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
+from itertools import cycle
 from typing import TYPE_CHECKING, TypeVar
 
 from etcd_operator.kube.client import WRITE_TIMEOUT
@@ -79,12 +80,12 @@ class Explorer:
     tally: Tally = field(default_factory=Tally)
     moments: int | None = None
 
-    def explore(self, scenario: Scenario) -> None:
-        """Try everything. Raises Violated, with the log of the run, for the first thing that goes wrong."""
+    def explore(self, scenario: Scenario, *, every: int = 1) -> None:
+        """Try all disturbances, or one of `every` so many. Raises Violated, with the log of the first failed run."""
         self.tally.scenarios += 1
         proven: set[str] = set()
         moments = self.follow(World.of(scenario, self.loop), proven)
-        for world in self._disturbed(moments):
+        for world in self._disturbed(moments, cycle(range(every))):
             self.tally.perturbations += 1
             self.follow(world, proven)
         self.tally.states |= proven
@@ -128,7 +129,7 @@ class Explorer:
         proven.update(met)
         return moments
 
-    def _disturbed(self, moments: list[Moment]) -> Iterator[World]:
+    def _disturbed(self, moments: list[Moment], skipped: Iterator[int]) -> Iterator[World]:
         for place, moment in enumerate(moments):
             if moment.phase < moment.world.scenario.disturbed_after:
                 continue
@@ -136,9 +137,11 @@ class Explorer:
             if earlier and moment.is_equivalent(earlier[-1]):
                 continue
             for fate in (*_mishaps(moment), *_stale(moment, earlier)):
-                yield self._after_tick_with(moment, fate)
+                if not next(skipped):
+                    yield self._after_tick_with(moment, fate)
             for past in earlier:
-                yield from _late(moment, _on_their_way(past, age=moment.world.server.now - past.world.server.now))
+                if not next(skipped):
+                    yield from _late(moment, _on_their_way(past, age=moment.world.server.now - past.world.server.now))
 
     def _after_tick_with(self, moment: Moment, fate: Disturbance) -> World:
         """Return the world after a tick in which the operator meets `fate`."""

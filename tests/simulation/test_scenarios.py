@@ -17,7 +17,7 @@ MAIN = (
     "restored with 1 members",
     "2 of 3 volumes are put back",
 )
-"""The scenarios that are disturbed at every step even with `--disturb=main`."""
+"""The scenarios that are disturbed at every step in all ways, whatever `--disturb` says."""
 
 
 class Undisturbed(Job):
@@ -32,12 +32,24 @@ class Undisturbed(Job):
         explorer.explore(replace(scenario, disturbed_after=len(scenario.script) + 1))
 
 
+class Sampled(Job):
+    """A scenario with every seventh disturbance. A step has about fifteen, and most steps occur in many scenarios."""
+
+    def __str__(self):
+        return f"{self.name} (sampled)"
+
+    def run(self, explorer):
+        """Run the scenario. Raises Violated."""
+        explorer.explore(BY_NAME[self.name], every=7)
+
+
 def pytest_generate_tests(metafunc):
     if "job" in metafunc.fixturenames:
-        disturbed = MAIN if metafunc.config.getoption("disturb") == "main" else BY_NAME
-        once = (name for name in BY_NAME if name not in disturbed and name not in tls_modes.LEFT_OUT)
-        jobs = [*map(Job, disturbed), *map(Undisturbed, once)]
-        metafunc.parametrize("job", jobs, ids=str)
+        kind = {"all": Job, "sample": Sampled, "main": Undisturbed}[metafunc.config.getoption("disturb")]
+        left_out = {*MAIN, *(tls_modes.LEFT_OUT if kind is Undisturbed else ())}
+        metafunc.parametrize(
+            "job", [*map(Job, MAIN), *(kind(name) for name in BY_NAME if name not in left_out)], ids=str
+        )
 
 
 def test_the_cluster_ends_as_expected_whatever_fails_during(explored, job):
