@@ -157,7 +157,7 @@ class TLS:
 
 @dataclass(frozen=True, slots=True)
 class TLSStage:
-    """The TLS that is in force (docs/adr/0024-tls-modes.md).
+    """The effective TLS settings (docs/adr/0024-tls-modes.md).
 
     Members have the mode `client`, and with `plaintext` also accept connections without TLS. Clients are told to use
     `announced`. While `peer` is PREPARED, the members in `https` are MUTUAL already. With `guest`, the others are
@@ -286,7 +286,7 @@ class Bootstrap:
 class ClusterSpec:
     """The spec of an EtcdCluster. `sizing`, and the `pins` of other versions, come from its status.
 
-    So does `stage`. With it, `tls` is what is in force, and `request` what the user has written.
+    So does `stage`. With it, `tls` has the effective settings, and `request` what the user has written.
     """
 
     replicas: int
@@ -319,7 +319,7 @@ class ClusterSpec:
 
     @property
     def tls_stage(self) -> TLSStage:
-        """The stage that is in force. Without a saved one, that is the request."""
+        """The effective stage. Without a saved one, that is the request."""
         return self.stage or TLSStage.of(self.tls)
 
     @property
@@ -333,7 +333,7 @@ class ClusterSpec:
         return self.tls_stage.is_mutual and self.requested_tls.client is not ClientTLS.MUTUAL
 
     def in_stage(self, stage: TLSStage) -> Self:
-        """Return the spec with `stage` in force."""
+        """Return the spec with `stage` applied."""
         tls = TLS(stage.client, stage.peer, stage.plaintext, stage.guest, self.tls.jwt)
         return replace(self, tls=tls, stage=stage, request=self.requested_tls)
 

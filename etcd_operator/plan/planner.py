@@ -205,7 +205,7 @@ TOGETHER: tuple[Callable[[ClusterState], Plan | None], ...] = (
 
 
 def with_choices(observed: Observation) -> Observation:
-    """Return `observed` with the sizing, images and TLS that are in force from now on. `plan` relies on them."""
+    """Return `observed` with the sizing, images and TLS that apply from now on. `plan` relies on them."""
     return with_sizing(with_pins(with_tls_stage(with_adoption(observed))))
 
 

@@ -24,7 +24,7 @@ _FULLEST_START = 0.8
 
 
 def with_sizing(observed: Observation) -> Observation:
-    """Return `observed` with the sizing that is in force from now on."""
+    """Return `observed` with the sizing that applies from now on."""
     cluster = observed.cluster
     sizing = cluster.spec.sizing if _has_served(cluster.record) else _before_first_client(observed)
     sizing = replace(_on_claims(observed) or sizing, database=_database(observed) or sizing.database)

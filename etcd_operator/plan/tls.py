@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def with_tls_stage(observed: Observation) -> Observation:
-    """Return `observed` with the stage in force: the saved one, or that of its Secrets or Pods.
+    """Return `observed` with the effective stage: the saved one, or that of its Secrets or Pods.
 
     An adoption saves its own.
     """

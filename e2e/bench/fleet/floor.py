@@ -1,4 +1,4 @@
-"""The least that any operator in Python must do: a bare loop that asks each member for its Status."""
+"""The least that any operator in Python must do: a minimal program that asks each member for its Status."""
 
 import asyncio
 import base64
