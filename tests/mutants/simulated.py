@@ -163,7 +163,7 @@ FAULTS = (
         "the claim of a member that a user has removed is deleted",
         "plan/rules/desired_members.py",
         "retain_volume=keep or name != ours",
-        "retain_volume=keep",
+        "retain_volume=False",
         "a member is removed by hand",
         "I6: deletes the claim of a member that a user removed",
     ),

@@ -43,5 +43,5 @@ def _functions(names: Mapping[str, Any], module: ModuleType) -> dict[str, Functi
         if getattr(value, "__module__", None) != module.__name__:
             continue
         members = vars(value).values() if isinstance(value, type) else (value,)
-        found |= {entry.__qualname__: entry for entry in members if isinstance(entry, FunctionType)}
+        found |= {entry.__qualname__: inspect.unwrap(entry) for entry in members if isinstance(entry, FunctionType)}
     return found

@@ -282,9 +282,14 @@ def _expands_one_volume(world: World, call: Call, *, late: bool) -> None:
 
 
 def _finds_no_place(world: World, member: str) -> bool:
-    """Return whether the member has no Pod, or Kubernetes has no node for it."""
+    """Return whether the member has no Pod although the operator has tried, or Kubernetes has no node for it."""
     pod = world.observed.find(Kind.POD, NAMESPACE, member)  # the same reconcile may have created it since
-    return pod is None or any(
+    if pod is None:
+        cluster = world.observed.find(Kind.CLUSTER, NAMESPACE, NAME) or {}
+        blocked = cluster.get("status", {}).get("plan", {}).get("blocked", ())
+        rejected = any(each.get("missingObject", {}).get("name") == member for each in blocked)
+        return rejected or world.observed.find(Kind.CLAIM, NAMESPACE, member) is not None
+    return any(
         entry["type"] == "PodScheduled" and entry["status"] == "False" for entry in pod["status"].get("conditions", ())
     )
 
