@@ -71,7 +71,7 @@ class OperatorProcess:
                 stdout=output,
                 stderr=output,
                 stdin=subprocess.DEVNULL,
-                env={**environment, "KUBECONFIG": str(server.kubeconfig)},
+                env={**environment, "KUBECONFIG": str(server.kubeconfig), "MALLOC_ARENA_MAX": "2"},
             )
         return cls(process, log, port)
 
