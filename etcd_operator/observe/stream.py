@@ -44,10 +44,11 @@ class StreamReader:
         """Return `observed` with its stream. Raises Unreachable if the API server doesn't answer."""
         cluster = observed.cluster
         is_wanted = cluster.spec.backup is not None and cluster.spec.backup.continuous is not None
-        if not is_wanted and not cluster.reported.has_stream:
+        # The previous leader's request for a Pod may arrive after the stream was switched off.
+        pod = await _read_pod(kube, cluster)
+        if not (is_wanted or cluster.reported.has_stream or isinstance(pod, StreamPod)):
             self._reached = None
             return observed
-        pod = await _read_pod(kube, cluster)
         report = await self._report(pod, cluster.record.epoch, observed.at) if isinstance(pod, StreamPod) else None
         if report is not None and report.is_open:
             self._reached = report
