@@ -98,6 +98,10 @@ class SimKube:
             return endpoint_slices(self._view(kind), namespace, labels.removeprefix("kubernetes.io/service-name="))
         return self._view(kind).list(kind, namespace, labels=labels, fields=fields)[:limit]
 
+    async def pages(self, kind, namespace, *, fields=""):
+        """See `Kube.pages`."""
+        yield await self.list(kind, namespace, fields=fields)
+
     async def create(self, kind: Kind, namespace: str, body: Json, *, dry_run: bool = False) -> Json:
         """See `Kube.create`."""
         if dry_run:

@@ -189,7 +189,7 @@ NO_QUORUM = (
         "Pods and claims of all members deleted",
         outcomes.reports_last_revision,
         spec(_REPLACE_SOON),
-        (events.delete_with_claims(0, 1, 2, when=triggers.receives_traffic(3)),),
+        (events.delete_with_claims(0, 1, 2, when=triggers.settled),),
         disturbed_after=1,
         settle_time=SETTLE_TIME,
     ),

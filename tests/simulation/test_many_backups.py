@@ -186,7 +186,7 @@ async def _serve(world: Kubernetes) -> None:
     serving = [asyncio.create_task(each.lead()) for each in world.workers.values()]
     await asyncio.sleep(SECONDS)
     for task in serving:
-        task.cancel()
+        assert task.cancel(), task.exception()
     await asyncio.gather(*serving, return_exceptions=True)
 
 
