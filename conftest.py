@@ -22,6 +22,7 @@ SLOW_FILES = (
     "tests/integration/backup/test_volumes.py",
     "tests/integration/test_start_guard.py",
     "tests/integration/test_installs.py",
+    "e2e/scenarios/test_adoption.py",
     "e2e/scenarios/test_plugin.py",
     "e2e/scenarios/test_plugin_what_if.py",
     "e2e/scenarios/test_cert_manager.py",

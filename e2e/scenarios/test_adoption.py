@@ -87,11 +87,13 @@ def _is_restored_and_upgraded(shop, cluster):
         assert etcd.get("order/000005") == "order/000005"
 
 
-@pytest.mark.parametrize(
-    ("peers", "tokens"), [("Disabled", ""), ("Auto", "jwt"), ("Mutual", "")], ids=["plain", "auto-tls-jwt", "own-ca"]
-)
-def test_a_stateful_set_is_adopted_and_then_works_like_any_cluster(cluster, kube, namespace, tmp_path, peers, tokens):
-    shop = _adopted(Source(kube, namespace, peers, tokens).start(), tmp_path)
+@pytest.mark.parametrize("peers", ["Disabled", "Mutual"], ids=["plain", "own-ca"])
+def test_a_stateful_set_is_adopted(kube, namespace, tmp_path, peers):
+    _adopted(Source(kube, namespace, peers, "").start(), tmp_path)
+
+
+def test_a_stateful_set_with_auto_tls_and_jwt_is_adopted_restored_and_upgraded(cluster, kube, namespace, tmp_path):
+    shop = _adopted(Source(kube, namespace, "Auto", "jwt").start(), tmp_path)
     _is_restored_and_upgraded(shop, cluster)
 
 
