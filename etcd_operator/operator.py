@@ -37,7 +37,7 @@ from etcd_operator.runtime.lease import Leadership
 from etcd_operator.runtime.lease_thread import LeaseThread
 from etcd_operator.runtime.maintenance_limit import DEFAULT_LIMIT, LimitLoader, MaintenanceLimit
 from etcd_operator.runtime.metrics import Metrics
-from etcd_operator.runtime.slots import Slots
+from etcd_operator.runtime.slots import Load, Slots
 from etcd_operator.runtime.watches import UNFINISHED, is_unfinished, watch
 from etcd_operator.runtime.workers import Key, Workers
 from etcd_operator.status.last_known import HighestRevisions, LastKnownState
@@ -205,7 +205,8 @@ def _workers(
     kube: KubeClient, lease: LeaseThread, settings: Settings, shared: _Shared, backup_fields: str
 ) -> dict[Kind, Workers]:
     fenced, ever, metrics = FencedKube(kube, remaining=lease.remaining), shared.ever, shared.metrics
-    recorder, slots = Recorder(fenced, shared.identity), Slots[Key](congested=kube.is_congested)
+    recorder, load = Recorder(fenced, shared.identity), Load()
+    slots = Slots[Key](congested=lambda: load.is_high() or kube.is_congested())
 
     def cluster(namespace: str, name: str) -> ClusterReconciler:
         return ClusterReconciler(

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import time
 from contextlib import ExitStack, asynccontextmanager
+from dataclasses import dataclass
 from enum import IntEnum
 from math import inf
 from typing import TYPE_CHECKING, Generic, TypeVar
@@ -22,6 +24,28 @@ LONGEST = 1.0
 
 LAG = 0.1
 """Seconds by which a timer may be late. Beyond that, the event loop is overloaded, and reconciles wait for the CPU."""
+
+
+BUSY = 0.8
+"""The share of a core above which the event loop is overloaded, even if its timers are on time."""
+
+
+@dataclass(slots=True)
+class Load:
+    """Measures how much of the time the calling thread has been running lately."""
+
+    clock: Callable[[], float] = time.monotonic
+    cpu: Callable[[], float] = time.thread_time
+    _sample: tuple[float, float] = (-inf, 0.0)
+    _is_high: bool = False
+
+    def is_high(self) -> bool:
+        """Return whether it was more than `BUSY`, between two calls that are at least `LONGEST` / 2 apart."""
+        now, (then, used) = self.clock(), self._sample
+        if now - then >= LONGEST / 2:
+            self._sample = now, self.cpu()
+            self._is_high = self._sample[1] - used > BUSY * (now - then)
+        return self._is_high
 
 
 class Priority(IntEnum):

@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from etcd_operator.runtime import slots
-from etcd_operator.runtime.slots import LONGEST, Priority, Slots
+from etcd_operator.runtime.slots import LONGEST, Load, Priority, Slots
 from tests.unit.virtual_time import now, run
 
 
@@ -128,3 +128,17 @@ def test_a_slow_task_keeps_its_slot_while_the_api_server_is_congested():
         await race.ends()
 
     run(scenario())
+
+
+def test_the_load_is_high_while_the_thread_runs_nearly_all_the_time():
+    times = {"wall": 0.0, "cpu": 0.0}
+    load = Load(lambda: times["wall"], lambda: times["cpu"])
+
+    def after(wall, cpu):
+        times.update(wall=times["wall"] + wall, cpu=times["cpu"] + cpu)
+        return load.is_high()
+
+    assert not after(0, 50)
+    assert after(1, 0.9)
+    assert after(0.01, 0), "such a short time says nothing"
+    assert not after(1, 0.6)
