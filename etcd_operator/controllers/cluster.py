@@ -148,8 +148,9 @@ class ClusterReconciler(Reconciler["Observation"]):
         if not stable.is_fresh or self._status.has_changed:
             return None
         self._baseline = Baseline.of(stable.observed, stable.timer, queued=stable.queued)
-        seconds = unchanged_for(stable.observed, longest, lambda later: self._status_at(later) == stable.status)
-        return max(seconds - (self.timer() - stable.timer), 0.0)
+        age = self.timer() - stable.timer  # `longest` counts from now, and the planner from the observation
+        seconds = unchanged_for(stable.observed, age + longest, lambda later: self._status_at(later) == stable.status)
+        return max(seconds - age, 0.0)
 
     def _status_at(self, later: Observation) -> Json | None:
         """Return the status that a reconcile would save at another time; None if it would also take a step."""

@@ -209,3 +209,19 @@ def test_a_short_maintenance_window_is_not_missed():
     requests.change(cluster, {"maintenance": {"window": window}})
     cluster.do("grow", "fragmented")
     assert is_on_time(first_time(cluster, lambda world: world.record.maintenance.running), opens)
+
+
+def test_a_slow_reconcile_does_not_bring_the_next_routine_one_forward(monkeypatch):
+    start_probing, found = ClusterReconciler.start_probing, []
+
+    def three_seconds_later(operator, longest):
+        timer = operator.timer
+        with monkeypatch.context() as patches:
+            patches.setattr(operator, "timer", lambda: timer() + 3)
+            found.append(start_probing(operator, longest))
+        return found[-1]
+
+    cluster = probed()
+    monkeypatch.setattr(ClusterReconciler, "start_probing", three_seconds_later)
+    resynced(cluster)
+    assert found[-1] == LONGEST_RESYNC
