@@ -72,8 +72,9 @@ def run(  # noqa: PLR0913 - one argument for each flag
     settings = Settings(namespace, lease_namespace, lease_name, http_port, start_check, operator_namespace)
     settings = replace(settings, cluster_domain=cluster_domain, max_concurrent_maintenance=max_concurrent_maintenance)
     # Reconciles allocate thousands of objects without cycles. By default, Python would scan them several times each.
+    # With a thousand clusters, a full collection also stops the event loop for more than a second.
     gc.freeze()
-    gc.set_threshold(10_000)
+    gc.set_threshold(100_000, 10, 50)
     asyncio.run(run_operator(settings))
 
 

@@ -137,6 +137,7 @@ class Baseline:
         """
         views, endpoints = self.observed.etcd.views, self.observed.etcd.endpoints
         try:
+            # At the same time, because the members' applied indexes are compared.
             statuses = await asyncio.gather(*(etcd.status(endpoints[name], within=DEADLINE) for name in views))
             if any(each.revision < at_least for each in statuses) or not await self._has_quorum(etcd, statuses):
                 return None

@@ -1,4 +1,4 @@
-"""Reads the Pod of a cluster's change stream, and asks it how far it is. Clusters without a stream cost no request."""
+"""Reads the Pod of a cluster's change stream, and asks it how far it is."""
 
 from __future__ import annotations
 
@@ -44,7 +44,8 @@ class StreamReader:
         """Return `observed` with its stream. Raises Unreachable if the API server doesn't answer."""
         cluster = observed.cluster
         is_wanted = cluster.spec.backup is not None and cluster.spec.backup.continuous is not None
-        # The previous leader's request for a Pod may arrive after the stream was switched off.
+        # The previous leader's request for a Pod may arrive after the stream was switched off. If this read fails,
+        # a later reconcile finds that Pod.
         pod = await _read_pod(kube, cluster)
         if not (is_wanted or cluster.reported.has_stream or isinstance(pod, StreamPod)):
             self._reached = None

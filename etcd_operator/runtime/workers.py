@@ -32,6 +32,9 @@ FIRST_RETRY, LAST_RETRY = 0.5, 15.0
 RESYNC = 30.0
 """Default seconds between two lists of all objects, which make up for lost watch events."""
 
+LISTED_PER_SECOND = 10
+"""With more objects than this allows, the lists are further apart."""
+
 Key = tuple[Kind, str, str]
 """Kind, namespace and name."""
 
@@ -165,7 +168,7 @@ class Workers:
             while True:
                 with cancellable():
                     await self._resync()
-                await asyncio.sleep(self._resync_after)
+                await asyncio.sleep(max(self._resync_after, len(self._workers) / LISTED_PER_SECOND))
         finally:
             self._leading = False
             try:
