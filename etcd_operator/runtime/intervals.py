@@ -14,8 +14,8 @@ BACKOFF_RATIO = 1 / 60
 LONG_WAIT = 10.0
 """After this long without an event or a step, an object shares `POLLS_PER_SECOND` with all others that wait."""
 
-POLLS_PER_SECOND = 20.0
-"""The most reconciles per second for objects of a kind that wait, and as many for those that have nothing to do."""
+POLLS_PER_SECOND, ROUTINE_PER_SECOND = 10.0, 20.0
+"""The most reconciles per second for objects of a kind that wait, and for those that have nothing to do."""
 
 PROBE_EVERY = 5.0
 
@@ -69,7 +69,7 @@ class Polling:
         delay = max(requested, min(ROUTINE, waited * BACKOFF_RATIO))
         if delay >= ROUTINE:
             self._routine.add(key)
-            return max(delay, len(self._routine) / POLLS_PER_SECOND * (0.75 + _phase(key) / 2))
+            return max(delay, len(self._routine) / ROUTINE_PER_SECOND * (0.75 + _phase(key) / 2))
         if waited < LONG_WAIT:
             return delay
         self._waiting.add(key)

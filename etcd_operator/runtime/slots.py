@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 
 Key = TypeVar("Key")
 
-AT_A_TIME = 24
-"""Maximum number of parallel reconciles. More wouldn't be faster, because they share one CPU."""
+AT_A_TIME = 12
+"""Maximum number of parallel reconciles. They share one CPU, so with more, each would interrupt its probes longer."""
 
 LONGEST = 1.0
 """Seconds after which a reconcile no longer counts toward the limit: it is waiting for responses and uses no CPU."""

@@ -71,7 +71,9 @@ def measure_size(count: int, seconds: float) -> Run:
         began = time.monotonic()
         with operator(fleet.server, Path(directory)) as replica:
             figures: dict[str, float] = {"clusters": count, "settle_seconds": round(_settled(replica, count) - began)}
-            figures |= _while_stable(fleet, replica, seconds) | _while_busy(fleet, replica)
+            figures |= _while_stable(fleet, replica, seconds)
+            print(f"while stable: {figures}", file=sys.stderr)
+            figures |= _while_busy(fleet, replica)
             figures["peak_mib"] = peak_rss_mib(Path(f"/proc/{replica.process.pid}/status").read_text())
             began = time.monotonic()
             if code := replica.terminate():
@@ -92,7 +94,7 @@ def _settled(replica: OperatorProcess, count: int) -> float:
         before, last = last, Reading.take(replica)
         if (
             before.total("cluster_phase", '"Running"') == count
-            and last.rate(before, "reconciles_total") < 2 * routine + 1
+            and last.rate(before, "reconciles_total") < 1.25 * routine + 0.5
         ):
             return before.at
     raise NotMeasuredError(f"the operator doesn't settle. Its log ends:\n{replica.log.read_text()[-2000:]}")
