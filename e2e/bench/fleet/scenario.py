@@ -70,7 +70,7 @@ def measure_size(count: int, seconds: float) -> Run:
     ):
         began = time.monotonic()
         with operator(fleet.server, Path(directory)) as replica:
-            figures: dict[str, float] = {"clusters": count, "settle_seconds": round(_settled(replica, count) - began)}
+            figures: dict[str, float] = {"clusters": count, "settle_seconds": round(_settled(fleet, replica) - began)}
             figures |= _while_stable(fleet, replica, seconds)
             print(f"while stable: {figures}", file=sys.stderr)
             figures |= _while_busy(fleet, replica)
@@ -85,15 +85,20 @@ def measure_size(count: int, seconds: float) -> Run:
     return figures | {"floor_cores": round(least, 3), "floor_ratio": round(figures["cores"] / least, 2)}
 
 
-def _settled(replica: OperatorProcess, count: int) -> float:
-    """Wait until all clusters are Running, and the reconciles of the start are over. Returns when that was."""
+def _settled(fleet: Fleet, replica: OperatorProcess) -> float:
+    """Wait until all clusters are Running and probed, and the reconciles of the start are over. Returns when that was.
+
+    Few reconciles don't prove that, because a full core allows no more.
+    """
+    count = len(fleet.clusters)
     routine = count / min(max(count, SHORTEST_RESYNC), LONGEST_RESYNC)
     first = last = Reading.take(replica)
     while last.at - first.at < SETTLES_WITHIN:
-        time.sleep(10)
+        time.sleep(SCRAPE_EVERY)
         before, last = last, Reading.take(replica)
         if (
-            before.total("cluster_phase", '"Running"') == count
+            max(fleet.gaps().values()) < 2 * PROBE_EVERY
+            and before.total("cluster_phase", '"Running"') == count
             and last.rate(before, "reconciles_total") < 1.25 * routine + 0.5
         ):
             return before.at
