@@ -29,4 +29,4 @@ UNDER_WAY = replace(WAITS, under_way=True)
 )
 def test_the_first_proposal_that_acts_or_is_under_way_wins(proposed, chosen, monkeypatch):
     monkeypatch.setattr(disruptions, "DISRUPTIONS", [lambda _, plan=plan: plan for plan in proposed])
-    assert disruptions.disruptions(STATE) == chosen
+    assert disruptions.disruptions(replace(STATE)) == chosen  # a copy, because the result is cached for each state
