@@ -46,7 +46,7 @@ CLOCK_JUMP = 5.0
 
 
 def is_stable(observed: Observation, plan: Plan) -> bool:
-    """Return whether the plan waits for nothing that only a reconcile could see, and every read has succeeded."""
+    """Return whether the plan waits for nothing that only a reconcile could see, and the reads it needs succeeded."""
     cluster, stream = observed.cluster, observed.stream
     is_queued = plan.queued and plan.action is Action.WAIT_FOR_MAINTENANCE
     if plan.steps or plan.blocked or not (is_queued or plan.action in {Action.STABLE, Action.HIBERNATED}):

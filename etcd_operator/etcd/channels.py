@@ -57,8 +57,8 @@ _AUTHENTICATE = Call("/etcdserverpb.Auth/Authenticate", rpc_pb2.AuthenticateResp
 
 
 @dataclass(slots=True)
-class Line:
-    """The channel to a member, and its settings. `failures` counts the new connections since `connected_at`.
+class Connection:
+    """The channel to a member, and its settings. `failures` counts the failed attempts since `connected_at`.
 
     `session` is the last login on it, with its token.
     """
@@ -73,15 +73,15 @@ class Line:
 
 
 class Channels:
-    """The channels of one cluster. `lines` are by member."""
+    """The channels of one cluster. `connections` are by member."""
 
     def __init__(self) -> None:
-        self.lines: dict[str, Line] = {}
+        self.connections: dict[str, Connection] = {}
 
     async def retain_only(self, members: Collection[str]) -> None:
         """Close the channels of all other members."""
-        for line in [self.lines.pop(member) for member in self.lines.keys() - set(members)]:
-            await line.channel.close()
+        for connection in [self.connections.pop(member) for member in self.connections.keys() - set(members)]:
+            await connection.channel.close()
 
     async def log_in(self, at: Endpoint, login: Login, *, within: float) -> str:
         """Return a token for the user."""
@@ -95,8 +95,8 @@ class Channels:
         """Send a call. If etcd rejects it for its user, nothing has happened, so it is sent again after a login."""
         if at.login is None:
             return await self._send(at, call, request, None, within=within)
-        loop, line = asyncio.get_running_loop(), await self._line(at)
-        until, session = loop.time() + within, line.session
+        loop, connection = asyncio.get_running_loop(), await self._connection(at)
+        until, session = loop.time() + within, connection.session
         token = session[1] if session is not None and session[0] == at.login else None
         try:
             return await self._send(at, call, request, token, within=within)
@@ -104,16 +104,16 @@ class Channels:
             lacks_user = error.reason is Refusal.PERMISSION_DENIED and token is None
             if error.reason is not Refusal.NOT_AUTHENTICATED and not lacks_user:
                 raise
-        async with line.logging_in:  # each login is an entry in etcd's log, so parallel calls share one
-            if line.session is None or line.session is session:
-                line.session = at.login, await self.log_in(at, at.login, within=until - loop.time())
-            token = line.session[1]
+        async with connection.logging_in:  # each login is an entry in etcd's log, so parallel calls share one
+            if connection.session is None or connection.session is session:
+                connection.session = at.login, await self.log_in(at, at.login, within=until - loop.time())
+            token = connection.session[1]
         return await self._send(at, call, request, token, within=until - loop.time())
 
     async def _send(
         self, at: Endpoint, call: Call[_Reply], request: Message, token: str | None, *, within: float
     ) -> _Reply:
-        channel, metadata = (await self._line(at)).channel, None if token is None else (("token", token),)
+        channel, metadata = (await self._connection(at)).channel, None if token is None else (("token", token),)
         ask = channel.unary_unary(call.path, request_serializer=_serialize, response_deserializer=call.reply.FromString)
         try:
             with cancellable():
@@ -121,7 +121,7 @@ class Channels:
         except grpc.aio.AioRpcError as error:
             connected = channel.get_state() is grpc.ChannelConnectivity.READY
             if (error.details() or "").startswith(NOT_RESOLVED):  # the channel would retry after up to two minutes
-                await self.retain_only(self.lines.keys() - {at.member})
+                await self.retain_only(self.connections.keys() - {at.member})
             raise error_of(
                 call.describe(at),
                 code=error.code().name,
@@ -137,14 +137,14 @@ class Channels:
             raise UnansweredError(call.describe(at), "connection closed", outcome_unknown=call.changes) from None
         return reply
 
-    async def _line(self, at: Endpoint) -> Line:
+    async def _connection(self, at: Endpoint) -> Connection:
         """Return the channel to a member, or open a new one if its address or the credentials have changed."""
-        line = self.lines.get(at.member)
-        if line is not None and (line.address, line.tls) == (at.address, at.tls):
-            return line
-        opened = self.lines[at.member] = Line(at.address, at.tls, _open(at), connected_at=time.monotonic())
-        if line is not None:
-            await line.channel.close()
+        connection = self.connections.get(at.member)
+        if connection is not None and (connection.address, connection.tls) == (at.address, at.tls):
+            return connection
+        opened = self.connections[at.member] = Connection(at.address, at.tls, _open(at), connected_at=time.monotonic())
+        if connection is not None:
+            await connection.channel.close()
         return opened
 
 

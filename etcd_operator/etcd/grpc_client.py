@@ -103,25 +103,25 @@ class GrpcEtcdClient:
 
     async def connection_problem(self, at: Endpoint, *, within: float) -> str | None:
         """Maintenance.Status on a channel of its own. With TLS 1.3, only an answer shows that it was accepted."""
-        line = self._channels.lines.get(at.member)
-        if line is None or time.monotonic() < line.connected_at + RECONNECT_EVERY:
+        connection = self._channels.connections.get(at.member)
+        if connection is None or time.monotonic() < connection.connected_at + RECONNECT_EVERY:
             return None
         client = GrpcEtcdClient()
         try:
             await client.status(at, within=within)
         except (UnreachableError, UnansweredError) as error:
-            line.failures += 1
-            return error.detail if line.failures >= FAILED_CONNECTIONS else None
+            connection.failures += 1
+            return error.detail if connection.failures >= FAILED_CONNECTIONS else None
         except EtcdError:
             pass  # etcd has answered
         finally:
             await client.close()
-        line.connected_at, line.failures = time.monotonic(), 0
+        connection.connected_at, connection.failures = time.monotonic(), 0
         return None
 
     def doubts_connections(self) -> bool:
         """See `EtcdClient.doubts_connections`."""
-        return any(line.failures for line in self._channels.lines.values())
+        return any(connection.failures for connection in self._channels.connections.values())
 
     async def member_list(self, at: Endpoint, *, within: float) -> MemberList:
         """Cluster.MemberList, linearizable."""
