@@ -9,8 +9,7 @@ ARG PIP_NO_INDEX
 ENV PIP_FIND_LINKS=/wheels PIP_ONLY_BINARY=:all: PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
 COPY constraints/build.txt constraints/runtime.txt wheel[s] /wheels/
 # pip and the build backend have their own environment, which isn't copied to the final image.
-# Two thirds of the dependencies are generated code that is never imported: the models and API calls of Kubernetes, of
-# which kopf uses three, and the descriptions of all AWS services except S3 and STS.
+# boto3 has large descriptions of all AWS services, of which only S3 and STS are used.
 RUN python3 -m venv /pip \
  && /pip/bin/pip install --require-hashes --requirement /wheels/build.txt \
  && python3 -m venv --without-pip /opt/etcd-operator \
@@ -18,8 +17,6 @@ RUN python3 -m venv /pip \
       --require-hashes --requirement /wheels/runtime.txt \
  && /pip/bin/pip --python /opt/etcd-operator/bin/python check \
  && cd /opt/etcd-operator/lib/python3*/site-packages \
- && find kubernetes/client kubernetes/aio/client -type f \( -path '*/api/*' -o -path '*/models/*' \) \
-      ! -name __init__.py ! -name v1_object_meta.py ! -name v1_owner_reference.py ! -name v1_managed_fields_entry.py -delete \
  && find botocore/data boto3/data -mindepth 1 -maxdepth 1 -type d ! -name s3 ! -name sts -exec rm -r {} + \
  && python3 -m compileall -q .
 
@@ -37,7 +34,7 @@ FROM ${BASE}
 COPY --from=dependencies /opt/etcd-operator /opt/etcd-operator
 COPY --from=project /project /opt/etcd-operator
 # gRPC would write its own lines to the log, and each of its threads would get its own heap.
-# The Kubernetes client can't be imported without HOME, which crun doesn't set for a user without a name.
+# crun doesn't set HOME for a user without a name.
 ENV PATH=/opt/etcd-operator/bin:/usr/local/bin:/usr/bin:/bin \
     HOME=/ \
     PYTHONUNBUFFERED=1 \

@@ -1,27 +1,19 @@
-"""Implements the `Kube` port with the asyncio client of the `kubernetes` package.
-
-Only its connections, authentication and TLS are used. Objects stay decoded JSON, because the package's models take
-memory and CPU time in every reconcile and drop unknown fields.
-"""
+"""Implements the `Kube` port with HTTP requests. Objects stay decoded JSON (docs/adr/0005-kubernetes-port.md)."""
 
 from __future__ import annotations
 
 import asyncio
 import json
-import os
-import socket
 from contextlib import aclosing, asynccontextmanager, nullcontext
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlencode
 
 import aiohttp
-from kubernetes.aio import config
-from kubernetes.aio.client import ApiClient, Configuration
-from kubernetes.aio.client.rest import RESTClientObject
 
 from etcd_operator.cancellation import deadline
 from etcd_operator.kube import errors
+from etcd_operator.kube.login import Login
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
@@ -37,10 +29,6 @@ WRITE_TIMEOUT = 65.0
 
 READ_CONNECTIONS, WRITE_CONNECTIONS = 64, 256
 """Connection limits. Writes have their own connections, so that slow webhooks don't delay reads."""
-
-DEAD_AFTER = 10
-"""Seconds without any packet from the other side after which a connection is closed, even while a response is pending.
-"""
 
 PAGE_SIZE, SMALL_PAGE = 500, 100
 """Objects in one response: of a list that is kept whole, and of one that is processed by page."""
@@ -66,21 +54,21 @@ def path(kind: Kind, namespace: str | None, name: str | None = None, *, status: 
 class KubeClient:
     """Talks to the API server over HTTPS.
 
-    Reads use `api`. Writes use `writes`, or `api` if it is None. `on_call(verb, kind, code)` is called for every
-    request; code 0 means that there was no response. Timeouts are in seconds.
+    `reads` and `writes` are each a session and its timeout in seconds. `on_call(verb, kind, code)` is called for every
+    request; code 0 means that there was no response.
     """
 
     def __init__(
         self,
-        api: ApiClient,
+        login: Login,
         *,
+        reads: tuple[aiohttp.ClientSession, float],
+        writes: tuple[aiohttp.ClientSession, float],
         on_call: Callable[[str, Kind, int], None],
-        writes: ApiClient | None = None,
-        read_timeout: float = READ_TIMEOUT,
-        write_timeout: float = WRITE_TIMEOUT,
     ) -> None:
-        self._reads = (api, read_timeout)
-        self._writes = (writes or api, write_timeout)
+        self._login = login
+        self._reads = reads
+        self._writes = writes
         self._on_call = on_call
         self._readers = asyncio.Semaphore(READ_CONNECTIONS)
 
@@ -174,19 +162,13 @@ class KubeClient:
         headers = {"Accept": "application/json", "Content-Type": content}
         code, answer = 0, b""
         retry_after: str | None = None
-        api, timeout = self._reads if method == "GET" else self._writes
+        session, timeout = self._reads if method == "GET" else self._writes
         try:
             async with self._readers if method == "GET" else nullcontext(), deadline(timeout):
-                _, url, headers, _, _ = await api.param_serialize(
-                    method, resource_path, header_params=headers, auth_settings=["BearerToken"]
-                )
-                response = await api.call_api(method, url, headers, body=body, _request_timeout=aiohttp.ClientTimeout())
-                if streams and response.status == HTTPStatus.OK:
-                    response.response.close()
-                    answer = b"{}"
-                else:
-                    answer = await response.read()
-                code, retry_after = response.status, response.getheader("Retry-After")
+                url, headers = self._login.server + resource_path, headers | self._login.headers()
+                async with session.request(method, url, headers=headers, json=body) as response:
+                    answer = b"{}" if streams and response.status == HTTPStatus.OK else await response.read()
+                    code, retry_after = response.status, response.headers.get("Retry-After")
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
             cause = str(error) or type(error).__name__
             raise errors.Unreachable(f"the API server did not answer: {cause}") from error
@@ -216,46 +198,13 @@ def _seconds(retry_after: str | None) -> float | None:
 
 @asynccontextmanager
 async def connect(
-    *, on_call: Callable[[str, Kind, int], None], write_timeout: float = WRITE_TIMEOUT
+    *,
+    on_call: Callable[[str, Kind, int], None],
+    login: Login | None = None,
+    read_timeout: float = READ_TIMEOUT,
+    write_timeout: float = WRITE_TIMEOUT,
 ) -> AsyncIterator[KubeClient]:
-    """Return a client that uses the Pod's service account, or else the kubeconfig from KUBECONFIG."""
-    configuration = Configuration()
-    # Python 3.13 and later reject certificates without an authority key identifier, which older API servers have.
-    configuration.disable_strict_ssl_verification = True
-    # Like kopf, ignore proxies that only the environment names. Also, ~/.netrc would be read before each request.
-    configuration.client_session_kwargs = {"trust_env": False}
-    if "KUBERNETES_SERVICE_HOST" in os.environ:
-        config.load_incluster_config(client_configuration=configuration)
-    else:
-        await config.load_kube_config(client_configuration=configuration)
-    async with _api(configuration, READ_CONNECTIONS) as reads, _api(configuration, WRITE_CONNECTIONS) as writes:
-        yield KubeClient(reads, writes=writes, on_call=on_call, write_timeout=write_timeout)
-
-
-def _api(configuration: Configuration, connections: int) -> ApiClient:
-    """Return an API client with its own connection pool, sized by the current configuration."""
-    configuration.connection_pool_maxsize = connections
-    api = ApiClient(configuration)
-    api.rest_client = _Connections(configuration)
-    return api
-
-
-class _Connections(RESTClientObject):
-    """The package's connections, with sockets that detect when the other machine is gone."""
-
-    def _create_connector(self) -> aiohttp.TCPConnector:
-        return aiohttp.TCPConnector(limit=self.maxsize, ssl=self.ssl_context, socket_factory=open_socket)
-
-
-def open_socket(address: aiohttp.AddrInfoType) -> socket.socket:
-    """Return a socket for `address` whose connection fails `DEAD_AFTER` seconds after the other machine has died.
-
-    Otherwise, a write would wait for a dead API server as long as for a slow one.
-    """
-    family, kind, protocol, _, _ = address
-    opened = socket.socket(family, kind, protocol)
-    opened.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, DEAD_AFTER // 2)
-    opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 1)
-    opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, DEAD_AFTER * 1000)
-    return opened
+    """Return a client. By default, it uses the Pod's service account, or else the kubeconfig from KUBECONFIG."""
+    login = login or Login()
+    async with login.session(READ_CONNECTIONS) as reads, login.session(WRITE_CONNECTIONS) as writes:
+        yield KubeClient(login, reads=(reads, read_timeout), writes=(writes, write_timeout), on_call=on_call)

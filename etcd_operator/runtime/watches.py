@@ -1,20 +1,19 @@
-"""Wakes the worker of an object when Kubernetes reports a change. This is the only module that uses kopf."""
+"""Wakes the worker of an object when Kubernetes reports a change."""
 
 from __future__ import annotations
 
 import asyncio
 import itertools
 import json
-import ssl
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-import aiohttp
 import kopf
 
 from etcd_operator.api import GROUP, VERSION
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.revert import is_open
+from etcd_operator.kube.login import Login
 from etcd_operator.observe import parse
 from etcd_operator.resources.backup_job import BACKUP
 from etcd_operator.resources.kinds import Kind
@@ -22,6 +21,8 @@ from etcd_operator.resources.ownership import CLUSTER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
+
+    import aiohttp
 
     from etcd_operator.kube.port import Json
     from etcd_operator.runtime.workers import Workers
@@ -115,10 +116,9 @@ def node_state(body: Json) -> int:
 def _registry(workers: Mapping[Kind, Workers], *, nodes: bool) -> kopf.OperatorRegistry:
     registry, logins = kopf.OperatorRegistry(), itertools.count()
 
-    async def login(**kwargs: Any) -> kopf.AiohttpSession | None:
+    async def login(**_: Any) -> kopf.AiohttpSession:
         await asyncio.sleep(LOGIN_PAUSE if next(logins) else 0)
-        found = kopf.login_with_service_account(**kwargs) or kopf.login_with_kubeconfig(**kwargs)
-        return None if found is None else _session(found, partial(_note_lists, workers))
+        return _session(Login(), partial(_note_lists, workers))
 
     async def cluster_changed(namespace: str | None, name: str | None, event: kopf.RawEvent, **_: Any) -> None:
         _wake(workers, Kind.CLUSTER, namespace, name, event)
@@ -248,22 +248,15 @@ async def _note_lists(
     return response
 
 
-def _session(found: kopf.ConnectionInfo, middleware: aiohttp.ClientMiddlewareType) -> kopf.AiohttpSession:
-    """Return the HTTP session for kopf.
+def _session(login: Login, middleware: aiohttp.ClientMiddlewareType) -> kopf.AiohttpSession:
+    """Return the HTTP session for kopf, which logs in again when its token is rejected.
 
     kopf gives up if the API server rejects credentials that are equal to rejected ones, which also happens while its
-    etcd is down. No two sessions are equal. Also, Python 3.13 and later reject the certificates of older installations,
-    because they lack an authority key identifier (see kube/client.py).
+    etcd is down. No two sessions are equal.
     """
-    context = found.as_ssl_context()
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    session = aiohttp.ClientSession(
-        connector=aiohttp.TCPConnector(limit=0, ssl=context),
-        headers=found.as_http_headers(),
-        proxy=found.proxy_url,
-        middlewares=(middleware,),
-    )
-    return kopf.AiohttpSession(server=found.server, default_namespace=found.default_namespace, aiohttp_session=session)
+    session = login.session(0, middleware)
+    session.headers.update(login.headers())
+    return kopf.AiohttpSession(server=login.server, aiohttp_session=session)
 
 
 def _kopf_settings(backup_fields: str) -> kopf.OperatorSettings:

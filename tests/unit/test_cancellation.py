@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace
 
+import kopf
 import pytest
-from kubernetes.aio.client import ApiClient, Configuration
 
 import etcd_operator
 from etcd_operator import pki
@@ -18,8 +18,9 @@ from etcd_operator.etcd.client import Endpoint
 from etcd_operator.etcd.errors import EtcdError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.handshake import HandshakeError, shake_hands
-from etcd_operator.kube.client import KubeClient
+from etcd_operator.kube.client import connect
 from etcd_operator.kube.errors import Unreachable
+from etcd_operator.kube.login import Login
 from etcd_operator.observe import restore
 from etcd_operator.resources.kinds import Kind
 from tests.unit.virtual_time import run
@@ -43,12 +44,10 @@ async def calls(silent, monkeypatch):
     """Each kind of request that the operator sends, with a short timeout."""
     monkeypatch.setattr("etcd_operator.observe.agent.PROGRESS_PORT", silent)
     monkeypatch.setattr(restore, "_PROGRESS_WITHIN", TIMEOUT)
-    configuration = Configuration(host=f"http://{HOST}:{silent}")
-    configuration.client_session_kwargs = {"trust_env": False}
+    login = Login(lambda: kopf.ConnectionInfo(server=f"http://{HOST}:{silent}"))
     etcd, member = GrpcEtcdClient(), Endpoint("a", f"{HOST}:{silent}", None, metrics_url=f"http://{HOST}:{silent}")
     keys = pki.new_ca("client", fresh=pki.fresh(), now=datetime.now(UTC))
-    async with ApiClient(configuration) as api:
-        kube = KubeClient(api, on_call=lambda *_: None, read_timeout=TIMEOUT, write_timeout=TIMEOUT)
+    async with connect(login=login, on_call=lambda *_: None, read_timeout=TIMEOUT, write_timeout=TIMEOUT) as kube:
         yield SimpleNamespace(
             read=lambda: kube.get(Kind.POD, "shop", "a"),
             write=lambda: kube.create(Kind.POD, "shop", {}),
@@ -97,8 +96,7 @@ def test_the_operator_takes_no_timeout_from_asyncio_or_aiohttp():
         for node in ast.walk(ast.parse(text))
         if isinstance(node, ast.Call) and loses_cancellations(node)
     }
-    # The session in watches.py is kopf's. No worker uses it, and the shutdown has its own time limit.
-    assert found == {"cancellation.py", "watches.py"}
+    assert found == {"cancellation.py"}
 
 
 async def swallow(times=1):

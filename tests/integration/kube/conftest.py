@@ -8,10 +8,8 @@ from uuid import uuid4
 
 import pytest
 import pytest_asyncio
-from kubernetes.aio import config
-from kubernetes.aio.client import ApiClient, Configuration
 
-from etcd_operator.kube.client import KubeClient
+from etcd_operator.kube.client import KubeClient, connect
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -28,14 +26,14 @@ class Connection:
 
 
 @pytest_asyncio.fixture
-async def connection(apiserver: ApiServer) -> AsyncIterator[Connection]:
+async def connection(apiserver: ApiServer, monkeypatch) -> AsyncIterator[Connection]:
     """A client with the administrator's credentials."""
-    configuration, calls = Configuration(), list[tuple[str, str, int]]()
-    await config.load_kube_config(config_file=str(apiserver.kubeconfig), client_configuration=configuration)
-    async with ApiClient(configuration) as api:
-        kube = KubeClient(
-            api, on_call=lambda verb, kind, code: calls.append((verb, kind.value.plural, code)), read_timeout=30
-        )
+    calls = list[tuple[str, str, int]]()
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
+    monkeypatch.setenv("KUBECONFIG", str(apiserver.kubeconfig))
+    async with connect(
+        on_call=lambda verb, kind, code: calls.append((verb, kind.value.plural, code)), read_timeout=30
+    ) as kube:
         yield Connection(kube, calls)
 
 

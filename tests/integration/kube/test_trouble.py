@@ -7,11 +7,12 @@ import secrets
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
+import kopf
 import pytest
-from kubernetes.aio.client import ApiClient, Configuration
 
-from etcd_operator.kube.client import KubeClient
+from etcd_operator.kube.client import KubeClient, connect
 from etcd_operator.kube.errors import KubeError, NotFound, Refused, ServerFailed, Unreachable
+from etcd_operator.kube.login import Login
 from etcd_operator.resources.kinds import Kind
 from tests.integration.kube.objects import a_secret
 
@@ -21,14 +22,10 @@ if TYPE_CHECKING:
     from e2e.support.apiserver import ApiServer
 
 
-def client_of(host: str, *, token: str = "", ca: str | None = None) -> ApiClient:
-    """The library's client for `host`."""
-    configuration = Configuration()
-    configuration.host = host
-    configuration.ssl_ca_cert = ca
-    if token:
-        configuration.api_key["BearerToken"] = f"Bearer {token}"
-    return ApiClient(configuration)
+def client_of(host, *, token=None, ca=None, on_call=lambda *_: None, read_timeout=30):
+    """Connect to `host`."""
+    login = Login(lambda: kopf.ConnectionInfo(server=host, token=token, ca_path=ca))
+    return connect(login=login, on_call=on_call, read_timeout=read_timeout, write_timeout=30)
 
 
 @asynccontextmanager
@@ -49,13 +46,9 @@ async def answering(
     server = await asyncio.start_server(handle, "127.0.0.1", 0)
     port = server.sockets[0].getsockname()[1]
     try:
-        async with client_of(f"http://127.0.0.1:{port}") as api:
-            kube = KubeClient(
-                api,
-                on_call=lambda _verb, _kind, code: codes.append(code),
-                read_timeout=read_timeout,
-                write_timeout=30,
-            )
+        async with client_of(
+            f"http://127.0.0.1:{port}", on_call=lambda _verb, _kind, code: codes.append(code), read_timeout=read_timeout
+        ) as kube:
             yield kube, codes
     finally:
         server.close()
@@ -127,8 +120,7 @@ async def test_an_incomplete_response_counts_as_unreachable() -> None:
 
 
 async def test_an_address_without_a_server_is_unreachable() -> None:
-    async with client_of("http://127.0.0.1:1") as api:
-        kube = KubeClient(api, on_call=lambda *_: None, read_timeout=30)
+    async with client_of("http://127.0.0.1:1") as kube:
         with pytest.raises(Unreachable):
             await kube.list(Kind.SECRET, "shop")
 
@@ -192,23 +184,35 @@ async def test_a_404_that_is_not_from_an_api_server_does_not_mean_that_an_object
 
 
 async def test_an_unknown_token_is_rejected(apiserver: ApiServer) -> None:
-    async with client_of(apiserver.url, token=secrets.token_hex(8), ca=str(apiserver.ca)) as api:
-        kube = KubeClient(api, on_call=lambda *_: None, read_timeout=30)
+    async with client_of(apiserver.url, token=secrets.token_hex(8), ca=str(apiserver.ca)) as kube:
         with pytest.raises(Refused) as refused:
             await kube.list(Kind.SECRET, "default")
         assert refused.value.code == 401
 
 
 async def test_a_missing_permission_is_reported(apiserver: ApiServer) -> None:
-    async with client_of(apiserver.url, ca=str(apiserver.ca)) as api:
-        kube = KubeClient(api, on_call=lambda *_: None, read_timeout=30)
+    async with client_of(apiserver.url, ca=str(apiserver.ca)) as kube:
         with pytest.raises(Refused, match='cannot create resource "secrets"') as refused:
             await kube.create(Kind.SECRET, "default", a_secret())
         assert refused.value.code == 403
 
 
 async def test_a_server_with_an_untrusted_certificate_is_unreachable(apiserver: ApiServer) -> None:
-    async with client_of(apiserver.url, token=apiserver.token) as api:
-        kube = KubeClient(api, on_call=lambda *_: None, read_timeout=30)
+    async with client_of(apiserver.url, token=apiserver.token) as kube:
         with pytest.raises(Unreachable, match=r"(?i)certificate"):
             await kube.list(Kind.SECRET, "default")
+
+
+async def test_a_replaced_token_is_used_without_a_restart(apiserver, tmp_path, monkeypatch):
+    kubeconfig, valid = tmp_path / "kubeconfig", apiserver.kubeconfig.read_text()
+    kubeconfig.write_text(valid.replace(apiserver.token, "expired"))
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
+    monkeypatch.setenv("KUBECONFIG", str(kubeconfig))
+    monkeypatch.setattr("etcd_operator.kube.login.READ_AGAIN_AFTER", 0)
+    async with connect(on_call=lambda *_: None, read_timeout=30) as kube:
+        with pytest.raises(Refused, match="Unauthorized"):
+            await kube.list(Kind.SERVICE, "default")
+        kubeconfig.write_text(valid)
+        await kube.list(Kind.SERVICE, "default")
+        kubeconfig.unlink()
+        await kube.list(Kind.SERVICE, "default")

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from unittest.mock import AsyncMock
+from contextlib import asynccontextmanager
+from unittest.mock import Mock
 
+import kopf
 import pytest
 
-from etcd_operator.kube.client import DEAD_AFTER, READ_CONNECTIONS, READ_TIMEOUT, WRITE_TIMEOUT, KubeClient, open_socket
+from etcd_operator.kube.client import READ_CONNECTIONS, READ_TIMEOUT, WRITE_TIMEOUT, KubeClient
 from etcd_operator.kube.errors import Unreachable
+from etcd_operator.kube.login import DEAD_AFTER, Login, find_login, open_socket
 from etcd_operator.resources.kinds import Kind
 from tests.unit.virtual_time import now, run
 
@@ -27,33 +30,39 @@ def test_a_write_may_take_as_long_as_the_api_server_allows() -> None:
     assert WRITE_TIMEOUT > request_timeout > READ_TIMEOUT
 
 
-def unresponsive_api() -> AsyncMock:
-    """Return an API client whose requests get no response."""
+def unresponsive_session():
+    """Return an HTTP session whose requests get no response."""
 
-    async def wait(*_args: object, **_kwargs: object) -> None:
-        await asyncio.Event().wait()
+    @asynccontextmanager
+    async def request(*_args, **_kwargs):
+        yield await asyncio.Event().wait()
 
-    return AsyncMock(param_serialize=AsyncMock(return_value=("", "", {}, None, None)), call_api=AsyncMock(wraps=wait))
+    return Mock(request=Mock(wraps=request))
+
+
+def client_with(reads, writes):
+    login = Login(lambda: kopf.ConnectionInfo(server="https://127.0.0.1"))
+    return KubeClient(login, reads=(reads, READ_TIMEOUT), writes=(writes, WRITE_TIMEOUT), on_call=lambda *_: None)
 
 
 def test_reads_and_writes_have_their_own_connections_and_timeouts() -> None:
     async def scenario() -> None:
-        reads, writes = unresponsive_api(), unresponsive_api()
-        kube = KubeClient(reads, writes=writes, on_call=lambda *_: None)
+        reads, writes = unresponsive_session(), unresponsive_session()
+        kube = client_with(reads, writes)
         with pytest.raises(Unreachable):
             await kube.get(Kind.SERVICE, "shop", "orders")
         assert now() == READ_TIMEOUT
         with pytest.raises(Unreachable):
             await kube.create(Kind.SERVICE, "shop", {})
         assert now() == READ_TIMEOUT + WRITE_TIMEOUT
-        assert (reads.call_api.call_count, writes.call_api.call_count) == (1, 1)
+        assert (reads.request.call_count, writes.request.call_count) == (1, 1)
 
     run(scenario())
 
 
 def test_the_timeout_of_a_read_begins_when_it_gets_a_connection():
     async def scenario():
-        kube = KubeClient(unresponsive_api(), on_call=lambda *_: None)
+        kube = client_with(unresponsive_session(), None)
         reads = (kube.get(Kind.SERVICE, "shop", "orders") for _ in range(READ_CONNECTIONS + 1))
         failures = asyncio.gather(*reads, return_exceptions=True)
         await asyncio.sleep(1)
@@ -62,3 +71,23 @@ def test_the_timeout_of_a_read_begins_when_it_gets_a_connection():
         assert (now(), kube.is_congested()) == (2 * READ_TIMEOUT, False)
 
     run(scenario())
+
+
+@pytest.mark.parametrize(
+    ("host", "server"), [("10.0.0.1", "https://10.0.0.1:443"), ("fd00::1", "https://[fd00::1]:443")]
+)
+def test_a_pod_reaches_the_api_server_without_dns(monkeypatch, host, server):
+    account = kopf.ConnectionInfo(server="https://kubernetes.default.svc", token=host)
+    monkeypatch.setattr(kopf, "login_with_service_account", lambda **_: account)
+    monkeypatch.setenv("KUBERNETES_SERVICE_HOST", host)
+    monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "443")
+    login = Login()
+    assert (login.server, login.headers()) == (server, {"Authorization": f"Bearer {host}"})
+
+
+def test_missing_credentials_are_explained(monkeypatch, tmp_path):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    for name in ("KUBECONFIG", "KUBERNETES_SERVICE_HOST"):
+        monkeypatch.delenv(name, raising=False)
+    with pytest.raises(kopf.LoginError, match="service account, or set KUBECONFIG"):
+        find_login()
