@@ -34,10 +34,8 @@ cluster: $(READY) ## Starts a local Kubernetes with three nodes, and prints the 
 test: $(READY) ## Runs the main tests, from the linter to a real Kubernetes; KUBERNETES=1.31 for the oldest version
 	BESIDE=quick-simulation tests/run-parts lint docs unit quick-integration quick-scenarios
 
-# The mutants only get the processor time that all others leave, so they need longer than alone.
 test-all: $(READY) ## Runs all tests with all versions of etcd, and the mutants
-	SAMPLE=1 MUTANTS_WITHIN=3600 BESIDE="simulation mutants" \
-		tests/run-parts lint docs unit tools scenarios integration serial-scenarios
+	SAMPLE=1 BESIDE=simulation tests/run-parts lint docs unit tools scenarios integration serial-scenarios mutants
 
 lint: $(READY) ## Checks style, types and imports
 	$(BIN)/ruff check .
@@ -74,7 +72,7 @@ walk: $(READY) ## Simulates SEEDS=1000 new random histories, or those from FIRST
 		$(if $(SEED),--show=$(SEED) $(if $(filter 0,$(SHRINK)),,--shrink))
 
 mutants: $(READY) ## Removes one safety check at a time and expects a test to fail; GUARD=quorum for some
-	$(BIN)/python -m tests.mutants $(if $(MUTANTS_WITHIN),--within=$(MUTANTS_WITHIN)) $(GUARD)
+	$(BIN)/python -m tests.mutants $(GUARD)
 
 integration: $(READY) ## Runs the tests with real etcd 3.5, 3.6 and 3.7, and a real API server
 	$(PYTEST) tests/integration $(FILES)=5 --no-loadscope-reorder $(SOAK)
