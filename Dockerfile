@@ -34,7 +34,7 @@ FROM ${BASE}
 COPY --from=dependencies /opt/etcd-operator /opt/etcd-operator
 COPY --from=project /project /opt/etcd-operator
 # gRPC would write its own lines to the log, and each of its threads would get its own heap.
-# crun doesn't set HOME for a user without a name.
+# Libraries look for their settings in HOME, which crun doesn't set for a user without a name.
 ENV PATH=/opt/etcd-operator/bin:/usr/local/bin:/usr/bin:/bin \
     HOME=/ \
     PYTHONUNBUFFERED=1 \

@@ -27,13 +27,16 @@ READ_AGAIN_AFTER = 60.0
 def find_login() -> kopf.ConnectionInfo:
     """Return the Pod's service account, or else the current context of the kubeconfig. Raises kopf.LoginError."""
     settings, host = kopf.OperatorSettings(), os.environ.get("KUBERNETES_SERVICE_HOST")
-    if host and (account := kopf.login_with_service_account(settings=settings)):
+    account = kopf.login_with_service_account(settings=settings) if host else None
+    if host and account and account.token and account.ca_path:
         # kopf uses the name of the Service, but the operator must also work while DNS doesn't.
         address = f"[{host}]" if ":" in host else host
         return replace(account, server=f"https://{address}:{os.environ['KUBERNETES_SERVICE_PORT']}")
     if context := kopf.login_with_kubeconfig(settings=settings):
         return context
-    raise kopf.LoginError("no credentials for Kubernetes: mount the token of a service account, or set KUBECONFIG")
+    raise kopf.LoginError(
+        "no credentials: mount the token and CA of a service account, or set KUBECONFIG"
+    )
 
 
 class Login:
@@ -61,11 +64,12 @@ class Login:
         )
 
     def headers(self) -> dict[str, str]:
-        """Return the headers that authenticate a request. If the files can't be read now, the last token stays."""
+        """Return the headers that authenticate a request. Only a new token for this server replaces the last one."""
         if time.monotonic() - self._read_at >= READ_AGAIN_AFTER:
             self._read_at = time.monotonic()
-            with suppress(OSError, kopf.LoginError):
-                self._found = self._find()
+            with suppress(Exception):  # kopf raises many kinds for a kubeconfig that is being edited
+                if (found := self._find()).token and found.server == self._found.server:
+                    self._found = found
         return self._found.as_http_headers()
 
 

@@ -116,9 +116,9 @@ def node_state(body: Json) -> int:
 def _registry(workers: Mapping[Kind, Workers], *, nodes: bool) -> kopf.OperatorRegistry:
     registry, logins = kopf.OperatorRegistry(), itertools.count()
 
-    async def login(**_: Any) -> kopf.AiohttpSession:
+    async def login(**_: Any) -> kopf.AiohttpSession | None:
         await asyncio.sleep(LOGIN_PAUSE if next(logins) else 0)
-        return _session(Login(), partial(_note_lists, workers))
+        return _session(partial(_note_lists, workers))
 
     async def cluster_changed(namespace: str | None, name: str | None, event: kopf.RawEvent, **_: Any) -> None:
         _wake(workers, Kind.CLUSTER, namespace, name, event)
@@ -248,12 +248,16 @@ async def _note_lists(
     return response
 
 
-def _session(login: Login, middleware: aiohttp.ClientMiddlewareType) -> kopf.AiohttpSession:
+def _session(middleware: aiohttp.ClientMiddlewareType) -> kopf.AiohttpSession | None:
     """Return the HTTP session for kopf, which logs in again when its token is rejected.
 
     kopf gives up if the API server rejects credentials that are equal to rejected ones, which also happens while its
     etcd is down. No two sessions are equal.
     """
+    try:
+        login = Login()
+    except kopf.LoginError:
+        return None  # ends the process, whereas kopf would retry an exception forever
     session = login.session(0, middleware)
     session.headers.update(login.headers())
     return kopf.AiohttpSession(server=login.server, aiohttp_session=session)

@@ -52,3 +52,8 @@ def test_the_scenarios_and_their_tools_import_nothing_from_tests():
         if re.search(r"^ *(from|import) tests\b", path.read_text(), re.MULTILINE)
     ]
     assert importing == []
+
+
+def test_the_image_has_a_current_list_of_cas_for_object_stores():
+    """Nothing imports certifi but botocore, which silently does without it."""
+    assert "\ncertifi==" in (ROOT / "constraints/runtime.txt").read_text()

@@ -77,7 +77,7 @@ def test_the_timeout_of_a_read_begins_when_it_gets_a_connection():
     ("host", "server"), [("10.0.0.1", "https://10.0.0.1:443"), ("fd00::1", "https://[fd00::1]:443")]
 )
 def test_a_pod_reaches_the_api_server_without_dns(monkeypatch, host, server):
-    account = kopf.ConnectionInfo(server="https://kubernetes.default.svc", token=host)
+    account = kopf.ConnectionInfo(server="https://kubernetes.default.svc", token=host, ca_path="ca.crt")
     monkeypatch.setattr(kopf, "login_with_service_account", lambda **_: account)
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", host)
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "443")
@@ -91,3 +91,14 @@ def test_missing_credentials_are_explained(monkeypatch, tmp_path):
         monkeypatch.delenv(name, raising=False)
     with pytest.raises(kopf.LoginError, match="service account, or set KUBECONFIG"):
         find_login()
+
+
+@pytest.mark.parametrize(
+    "later",
+    [kopf.ConnectionInfo(server="https://other", token="other"), kopf.ConnectionInfo(server="https://own"), KeyError()],  # noqa: S106
+    ids=["another context", "no token", "a broken file"],
+)
+def test_only_a_token_for_the_same_server_replaces_the_last_one(monkeypatch, later):
+    monkeypatch.setattr("etcd_operator.kube.login.READ_AGAIN_AFTER", 0)
+    login = Login(Mock(side_effect=[kopf.ConnectionInfo(server="https://own", token="own"), later]))  # noqa: S106
+    assert login.headers() == {"Authorization": "Bearer own"}
