@@ -83,7 +83,7 @@ scenarios: $(READY) ## Runs the scenarios that can share the Kubernetes
 	$(PYTEST) e2e/scenarios -m "not serial" $(FILES)=4 $(SOAK)
 
 serial-scenarios: $(READY) ## Runs the scenarios that need the Kubernetes for themselves
-	$(PYTEST) e2e/scenarios -m serial $(if $(KUBECONFIG),,--kubernetes-per-worker $(FILES)=3 --no-loadscope-reorder) $(SOAK)
+	$(PYTEST) e2e/scenarios -m serial $(if $(KUBECONFIG),,--kubernetes-per-worker $(FILES)=2 --no-loadscope-reorder) $(SOAK)
 
 soak: SOAK = --soak
 soak: simulation walk integration e2e ## Runs the tests with all repetitions, such as 20 kills of the operator instead of 3

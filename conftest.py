@@ -22,6 +22,8 @@ SLOW_FILES = (
     "tests/integration/backup/test_volumes.py",
     "tests/integration/test_start_guard.py",
     "tests/integration/test_installs.py",
+    "e2e/scenarios/test_operator_upgrade.py",
+    "e2e/scenarios/test_chaos.py",
     "e2e/scenarios/test_adoption.py",
     "e2e/scenarios/test_plugin.py",
     "e2e/scenarios/test_plugin_what_if.py",
@@ -40,9 +42,8 @@ SLOW_FILES = (
     "e2e/scenarios/test_operator_failures.py",
     "e2e/scenarios/test_power_cut.py",
     "e2e/scenarios/test_apiserver_down.py",
-    "e2e/scenarios/test_chaos.py",
     "e2e/scenarios/test_network_policy.py",
-    "e2e/scenarios/test_operator_upgrade.py",
+    "e2e/scenarios/test_tutorial.py",
     "e2e/scenarios/test_operator_killed_in_upgrade.py",
 )
 """Files that take minutes, in the order in which they start. If one of them came last, the other workers would idle."""

@@ -79,9 +79,11 @@ def test_no_panel_of_a_dashboard_is_empty(shop):
         assert panels
         assert [(title, panel["title"]) for title, panel in panels if not answer(panel)] == []
 
+    shop.orders.change(backup={"continuous": {}})
     with Writer(service(shop.orders)):
         back_up(shop.orders, "first")
         eventually(check, every=3)
+    shop.orders.change(backup={"continuous": None})
 
 
 def test_another_teams_bad_rule_and_target_affect_no_one_and_its_shards_keep_clusters_whole(shop, kube, namespace):

@@ -232,6 +232,13 @@ def test_the_quorum_of_a_restore_counts_once_it_has_clients(reason, admitted, co
     assert bool(contradictions(status, found)) == contradicts
 
 
+@pytest.mark.parametrize(("reason", "contradicts"), [("Restoring", False), ("NoQuorum", True)])
+def test_members_that_a_restore_is_about_to_stop_do_not_count(reason, contradicts):
+    conditions = [{"type": kind, "status": "False", "reason": reason} for kind in ("HasQuorum", "Available")]
+    status = {"conditions": conditions, "plan": {"action": "StopCluster"}}
+    assert bool(contradictions(status, answers(STABLE))) == contradicts
+
+
 def test_the_member_list_of_a_single_member_does_not_prove_a_quorum() -> None:
     lost = without_quorum(STABLE, ONE, TWO)
     alone = not_responding(STABLE, ONE, TWO)
