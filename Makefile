@@ -71,8 +71,8 @@ walk: $(READY) ## Simulates SEEDS=1000 new random histories, or those from FIRST
 	$(BIN)/python -m tests.simulation.walk $(if $(SEEDS),--seeds=$(SEEDS)) $(if $(FIRST),--first=$(FIRST)) \
 		$(if $(SEED),--show=$(SEED) $(if $(filter 0,$(SHRINK)),,--shrink))
 
-mutants: $(READY) ## Removes one safety check at a time and expects a test to fail; GUARD=quorum for some
-	$(BIN)/python -m tests.mutants $(GUARD)
+mutants: $(READY) ## Removes one safety check at a time and expects a test to fail; GUARD=quorum for some, RECORD=1 to remember the tests
+	$(BIN)/python -m tests.mutants $(if $(RECORD),--record) $(GUARD)
 
 integration: $(READY) ## Runs the tests with real etcd 3.5, 3.6 and 3.7, and a real API server
 	$(PYTEST) tests/integration $(FILES)=5 --no-loadscope-reorder $(SOAK)

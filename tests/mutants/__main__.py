@@ -15,12 +15,12 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import TYPE_CHECKING
 
-from tests.mutants import guards
+from tests.mutants import guards, hints
 from tests.mutants.fork_server import start_test_process
 from tests.mutants.run import Outcome, Verdict, copy, judge, unmutated_failure
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from tests.mutants.fork_server import TestProcess
     from tests.mutants.mutation import Mutation
@@ -37,8 +37,11 @@ def main(arguments: Sequence[str] | None = None, *, tree: Path = TREE, known: Se
     parser.add_argument("word", nargs="?", default="", help="only mutations with this word in the module or the guard")
     parser.add_argument("--within", type=float, default=WITHIN, help="seconds after which no mutation starts any more")
     parser.add_argument("--jobs", type=int, default=2, help="number of mutations that are tried at the same time")
+    parser.add_argument("--record", action="store_true", help=f"save the tests that fail in {hints.FILE}")
     options = parser.parse_args(arguments)
     chosen = [mutation for mutation in known if options.word in f"{mutation.module} {mutation.guard}"]
+    recorded = hints.read(tree)
+    first = {mutation: recorded[hints.key(mutation)] for mutation in chosen if hints.key(mutation) in recorded}
     started = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="mutants-") as folder, ExitStack() as stack:
         copies = []
@@ -46,10 +49,12 @@ def main(arguments: Sequence[str] | None = None, *, tree: Path = TREE, known: Se
             path = Path(folder) / str(number)
             copy(tree, path)
             copies.append((path, stack.enter_context(start_test_process(path))))
-        if failure := unmutated_failure(*copies[0], chosen):
+        if failure := unmutated_failure(*copies[0], chosen, first.values()):
             _print(f"tests fail without any mutation; make them pass first:\n{failure}")
             return 1
-        verdicts = _try_all(chosen, copies, until=started + options.within)
+        verdicts = _try_all(chosen, copies, first, until=started + options.within)
+    if options.record:
+        hints.write(tree, known, [verdict for verdict in verdicts if verdict.outcome is Outcome.CAUGHT])
     missed = [verdict for verdict in verdicts if verdict.outcome is not Outcome.CAUGHT]
     for verdict in missed:
         _print(f"\n{_row(verdict)}\n{verdict.mutation.right}\n    became\n{verdict.mutation.wrong or '    nothing'}")
@@ -57,7 +62,13 @@ def main(arguments: Sequence[str] | None = None, *, tree: Path = TREE, known: Se
     return 1 if missed or not verdicts else 0
 
 
-def _try_all(chosen: Sequence[Mutation], copies: Sequence[tuple[Path, TestProcess]], *, until: float) -> list[Verdict]:
+def _try_all(
+    chosen: Sequence[Mutation],
+    copies: Sequence[tuple[Path, TestProcess]],
+    first: Mapping[Mutation, str],
+    *,
+    until: float,
+) -> list[Verdict]:
     """Return the verdicts in the order of `chosen`, and print each one at once. `until` is a monotonic time."""
     verdicts: list[Verdict] = []
     free: SimpleQueue[tuple[Path, TestProcess]] = SimpleQueue()
@@ -69,7 +80,7 @@ def _try_all(chosen: Sequence[Mutation], copies: Sequence[tuple[Path, TestProces
             return Verdict(mutation, Outcome.UNDECIDED, "not started in time")
         copy_and_runner = free.get()
         try:
-            return judge(*copy_and_runner, mutation, tuple(verdicts))
+            return judge(*copy_and_runner, mutation, tuple(verdicts), first.get(mutation))
         finally:
             free.put(copy_and_runner)
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from tests.mutants.mutation import mutated
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     from tests.mutants.fork_server import TestProcess
     from tests.mutants.mutation import Mutation
@@ -32,6 +32,11 @@ WIDER = (
     "tests/unit/runtime/test_reconcile.py",
 )
 """The tests that run if those of the module itself don't notice a mutation."""
+
+WIDER_FOR_BACKUP = ("tests/unit/backup",)
+
+_RECENT = 5
+"""Guards are listed by subject, so the files that have caught the last few mutations are likely to catch the next."""
 
 _PASSED, _FAILED = 0, 1
 _FAILED_TEST = re.compile(r"^FAILED (.+?)(?: - .*)?$", re.MULTILINE)
@@ -63,29 +68,38 @@ def copy(tree: Path, to: Path) -> None:
             shutil.copy2(tree / name, to / name)
 
 
-def judge(tree: Path, runner: TestProcess, mutation: Mutation, earlier: Sequence[Verdict]) -> Verdict:
+def judge(tree: Path, runner: TestProcess, mutation: Mutation, earlier: Sequence[Verdict], hint: str | None) -> Verdict:
     """Return whether a test notices that the guard is missing.
 
-    Files that have caught `earlier` mutations of the module run first, then the module's own tests, then all others.
+    The test `hint` runs first, then the files that have caught `earlier` mutations of the module and its own tests,
+    then all others.
     `tree` is the copy in which `runner` works. Its source is restored afterwards. Raises ValueError if the guard isn't
     found.
     """
     path = tree / PACKAGE / mutation.module
     source = path.read_text()
-    caught = (each for each in earlier if each.outcome is Outcome.CAUGHT and each.mutation.module == mutation.module)
-    likely = [each.by.partition("::")[0] for each in caught][::-1]
+    caught = [each for each in reversed(earlier) if each.outcome is Outcome.CAUGHT]
+    likely = [_file(each) for each in caught if each.mutation.module == mutation.module]
+    own = tuple(dict.fromkeys((*likely, *_own_tests(tree, mutation))))
+    recent = tuple({_file(each) for each in caught[:_RECENT]} - {*own})
     _write(path, mutated(source, mutation))
     try:
-        own = _verdict(mutation, runner, tuple(dict.fromkeys((*likely, *_own_tests(tree, mutation)))))
-        return own if own.outcome is not Outcome.SURVIVED else _verdict(mutation, runner, _wider_tests(tree))
+        if hint and (hinted := _verdict(mutation, runner, (hint,))).outcome is Outcome.CAUGHT:
+            return hinted
+        for tests in (own, recent):
+            if (verdict := _verdict(mutation, runner, tests)).outcome is not Outcome.SURVIVED:
+                return verdict
+        return _verdict(mutation, runner, _wider_tests(tree, mutation))
     finally:
         _write(path, source)
 
 
-def unmutated_failure(tree: Path, runner: TestProcess, chosen: Sequence[Mutation]) -> str:
+def unmutated_failure(tree: Path, runner: TestProcess, chosen: Sequence[Mutation], hints: Iterable[str]) -> str:
     """Return pytest's output if the tests for `chosen` fail without any mutation, or an empty string."""
-    own = {test for mutation in chosen for test in _own_tests(tree, mutation) if not test.startswith(WIDER)}
-    code, output = runner.run((*_wider_tests(tree), *sorted(own)))
+    wider = tuple(sorted({test for mutation in chosen for test in _wider_tests(tree, mutation)}))
+    files = {test for mutation in chosen for test in _own_tests(tree, mutation)}
+    files |= {hint.partition("::")[0] for hint in hints}
+    code, output = runner.run((*wider, *sorted(file for file in files if not file.startswith(wider))))
     return "" if code == _PASSED else output
 
 
@@ -100,8 +114,13 @@ def _own_tests(tree: Path, mutation: Mutation) -> tuple[str, ...]:
     return tuple(sorted(str(path.relative_to(tree)) for path in found))
 
 
-def _wider_tests(tree: Path) -> tuple[str, ...]:
-    return tuple(name for name in WIDER if (tree / name).exists())
+def _wider_tests(tree: Path, mutation: Mutation) -> tuple[str, ...]:
+    names = WIDER_FOR_BACKUP if mutation.module.startswith("../backup/") else WIDER
+    return tuple(name for name in names if (tree / name).exists())
+
+
+def _file(verdict: Verdict) -> str:
+    return verdict.by.partition("::")[0]
 
 
 def _verdict(mutation: Mutation, runner: TestProcess, tests: Sequence[str]) -> Verdict:

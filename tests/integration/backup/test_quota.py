@@ -17,7 +17,8 @@ QUOTA = 32 * 2**20
 @pytest.mark.parametrize("version", each_etcd(MINOR_VERSIONS))
 def test_the_quota_counts_pages_and_not_the_file(version, tmp_path):
     snapshot, data = tmp_path / "snapshot.db", tmp_path / "new" / "m0"
-    with etcd_process.running(version, tmp_path, quota=QUOTA) as old:
+    # Without the quota: a slow machine commits more often, which leaves more free pages until the defragmentation.
+    with etcd_process.running(version, tmp_path) as old:
         etcd_process.fill(old, keys=460, size=64 * 1024)
         old.ctl("snapshot", "save", str(snapshot))
     for arguments in (restore_arguments(str(snapshot), str(data), name="m0"), ("defrag", f"--data-dir={data}")):

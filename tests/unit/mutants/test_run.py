@@ -67,3 +67,19 @@ def test_a_mutation_that_did_not_start_in_time_does_not_count_as_caught(
 ) -> None:
     assert main(["--jobs", "1", "--within", "0"], tree=a_tree(tmp_path, TEST), known=[TESTED]) == 1
     assert "0 of 1 caught" in capsys.readouterr().out
+
+
+def test_a_recorded_test_runs_first_and_decides_nothing(tmp_path, capsys):
+    earlier = TEST.replace("the_last_stays", "one_is_too_few")
+    tree = a_tree(tmp_path, TEST)
+
+    def run(test, *options):
+        (tree / "tests/unit/plan/test_small.py").write_text(test)
+        return main(["--jobs", "1", *options], tree=tree, known=[TESTED]), capsys.readouterr().out.partition("\n")[0]
+
+    assert run(TEST, "--record")[0] == 0
+    assert run(earlier + TEST)[1].endswith("test_the_last_stays")
+    weakened = TEST.replace("not may(1)", "may(3)")
+    assert run(earlier + weakened)[1].endswith("test_one_is_too_few")
+    assert run(earlier)[1].endswith("test_one_is_too_few")
+    assert run(weakened)[0] == 1
