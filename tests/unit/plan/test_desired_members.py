@@ -107,6 +107,15 @@ def test_a_scaled_down_members_claim_is_retained_only_if_the_spec_says_so(*, kee
     assert record.pending_cleanup == (PendingCleanup(C, retain_volume=keep),)
 
 
+@pytest.mark.parametrize("in_doubt", [True, False])
+def test_even_the_claim_of_a_lost_member_is_retained_while_the_data_is_in_doubt(in_doubt):
+    observed = with_spec(STABLE, storage={"whenScaled": "Delete"})
+    observed = with_removal(listing(observed, *LISTED[:2]), C, RemovalCause.NODE_LOST)
+    hashes = HashCheck(unchecked=(A,) if in_doubt else ())
+    record = record_after_sync(with_record(observed, maintenance=Maintenance(hashes=hashes)))
+    assert record.pending_cleanup == (PendingCleanup(C, retain_volume=in_doubt),)
+
+
 def test_the_claim_of_a_manually_removed_member_is_always_retained() -> None:
     plan = sync_membership(cluster_state(listing(STABLE, *LISTED[:2])))
     assert plan is not None
