@@ -116,6 +116,12 @@ def test_even_the_claim_of_a_lost_member_is_retained_while_the_data_is_in_doubt(
     assert record.pending_cleanup == (PendingCleanup(C, retain_volume=in_doubt),)
 
 
+def test_a_manual_removal_beside_one_of_the_operator_retains_only_its_own_claim():
+    observed = with_spec(STABLE, storage={"whenScaled": "Delete"})
+    record = record_after_sync(with_removal(listing(observed, LISTED[0]), C, RemovalCause.NODE_LOST))
+    assert record.pending_cleanup == (PendingCleanup(B, retain_volume=True), PendingCleanup(C, retain_volume=False))
+
+
 def test_the_claim_of_a_manually_removed_member_is_always_retained() -> None:
     plan = sync_membership(cluster_state(listing(STABLE, *LISTED[:2])))
     assert plan is not None

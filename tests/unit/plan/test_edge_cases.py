@@ -95,7 +95,8 @@ def test_no_member_is_added_to_the_service_before_the_cluster_id_is_recorded() -
     observed = with_record(an_observation(Stage.BOOTSTRAP_DISABLED), cluster_id=None)
     assert enable_traffic(cluster_state(observed)) is None
     # A claim that is being deleted needs no mark with that ID.
-    assert enable_traffic(cluster_state(having(observed, deleting(a_claim(A))))) is None
+    claim = replace(observed.claims[A], meta=deleting(observed.claims[A].meta))
+    assert enable_traffic(cluster_state(having(observed, claim))) is None
 
 
 def test_a_pod_that_found_the_data_of_another_member_is_not_replaced_repeatedly() -> None:
