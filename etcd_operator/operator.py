@@ -26,7 +26,7 @@ from etcd_operator.controllers.revert.reconciler import RevertReconciler
 from etcd_operator.controllers.user import UserReconciler
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.kube.client import READ_TIMEOUT, connect
-from etcd_operator.kube.errors import KubeError
+from etcd_operator.kube.errors import KubeError, ServerFailed, Unreachable
 from etcd_operator.kube.fence import FencedKube
 from etcd_operator.observe.in_place import is_wanted
 from etcd_operator.resources.kinds import Kind
@@ -50,6 +50,9 @@ log = structlog.get_logger()
 
 BACKUP_RESYNC = 300.0
 """Seconds between two lists of the unfinished EtcdBackups. The API server may have to read thousands for it."""
+
+SELECTOR_ATTEMPTS = 10
+"""The API server fails the first lists of a new CRD. Attempts are limited, because all clusters wait for them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,14 +181,19 @@ async def _is_defined(kube: KubeClient, settings: Settings, kind: Kind) -> bool:
 async def _backup_selector(kube: KubeClient, settings: Settings) -> str:
     """Return the field selector for unfinished EtcdBackups; none unless the API server is known to accept it."""
     namespace = settings.namespaces[0] if settings.namespaces else settings.lease_namespace
-    try:
-        await kube.list(Kind.BACKUP, namespace, fields=UNFINISHED, limit=1)
-    except KubeError as error:
-        if error.code != HTTPStatus.NOT_FOUND:
-            hint = "finished EtcdBackups are watched, too: apply crds/etcdbackup.yaml and restart the operator"
-            log.warning(hint, error=error.message)
-        return ""
-    return UNFINISHED
+    for attempts_left in reversed(range(SELECTOR_ATTEMPTS)):
+        try:
+            await kube.list(Kind.BACKUP, namespace, fields=UNFINISHED, limit=1)
+        except KubeError as error:
+            if attempts_left and isinstance(error, (ServerFailed, Unreachable)):
+                await asyncio.sleep(1)
+                continue
+            if error.code != HTTPStatus.NOT_FOUND:
+                hint = "finished EtcdBackups are watched, too: apply crds/etcdbackup.yaml and restart the operator"
+                log.warning(hint, error=error.message)
+            break
+        return UNFINISHED
+    return ""
 
 
 async def _may_watch_nodes(kube: KubeClient) -> bool:
