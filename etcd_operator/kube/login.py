@@ -34,9 +34,7 @@ def find_login() -> kopf.ConnectionInfo:
         return replace(account, server=f"https://{address}:{os.environ['KUBERNETES_SERVICE_PORT']}")
     if context := kopf.login_with_kubeconfig(settings=settings):
         return context
-    raise kopf.LoginError(
-        "no credentials: mount the token and CA of a service account, or set KUBECONFIG"
-    )
+    raise kopf.LoginError("no credentials: mount the token and CA of a service account, or set KUBECONFIG")
 
 
 class Login:
