@@ -10,10 +10,11 @@ from dataclasses import dataclass
 from itertools import chain
 
 from e2e.support.kube import Json
-from etcd_operator.api.conditions import Action, Reason
+from etcd_operator.api.conditions import Reason
 from etcd_operator.etcd.client import Member, Status
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
+from etcd_operator.plan.facts.stream import FLUSHING
 
 NO_MEMBER = "no member"
 
@@ -165,9 +166,9 @@ def _check_conditions(status: Json, etcd: _Etcd) -> Iterator[str]:
             yield f"{kind} is True, but no member can reach a quorum"
     # A restored member is a quorum on its own, which doesn't count until clients may connect.
     restoring = any(each["type"] == "HasQuorum" and each.get("reason") == Reason.RESTORING for each in relevant)
-    # The old members don't count once the restore stops them, although they still wait for the change stream.
-    is_replaced = restoring and status.get("plan", {}).get("action") == Action.STOP_CLUSTER
-    has_clients = not is_replaced and any(map(etcd.serves, etcd.voters.values()))
+    # A restore reports the cluster as unavailable while the old members still wait for the change stream.
+    is_flushing = restoring and FLUSHING in status.get("plan", {}).get("message", "")
+    has_clients = not is_flushing and any(map(etcd.serves, etcd.voters.values()))
     if reported.get("HasQuorum") == "False" and etcd.has_quorum and (has_clients or not restoring):
         yield "HasQuorum is False, but a quorum returns the member list"
     if reported.get("Available") == "False" and etcd.has_quorum and has_clients:

@@ -97,7 +97,8 @@ def test_one_lost_zone_keeps_the_quorum_and_a_second_one_takes_it_as_predicted(c
     orders.becomes("HasQuorum", "True")
     (lost,) = prediction["members"]
     # The wording depends on whether Kubernetes has already noticed that the node is gone.
-    assert any(lost in line and first in line for line in plugin.text("why", "orders").splitlines())
+    why = plugin.text("why", "orders")
+    assert f"{lost} on {first}" in why or f"{lost}: node {first} is not ready" in why
     plugin.run("ctl", "orders", "--", "put", "still", "works")
 
     assert _predict(plugin, f"--lose-zone={zone[second]}", code=3)["outcome"] == "LosesQuorum"

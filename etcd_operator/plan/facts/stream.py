@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 FLUSH_WITHIN = timedelta(seconds=FLUSH_SECONDS + 5)
 """How long members wait for the stream at most. Nothing may keep a restore from stopping them."""
 
-_FLUSHING = "Waiting for the change stream to upload the last writes before the members stop."
+FLUSHING = "Waiting for the change stream to upload the last writes before the members stop."
 
 
 def streamed_revision(observed: Observation, epoch: str) -> int | None:
@@ -43,6 +43,6 @@ def awaiting_flush(state: ClusterState, action: Action) -> Plan | None:
         return None
     if all(each.meta.deleting for each in observed.pods.values()):
         return None
-    waited = observed.at - observed.cluster.reported.unchanged_since(action, _FLUSHING, observed.at)
+    waited = observed.at - observed.cluster.reported.unchanged_since(action, FLUSHING, observed.at)
     is_overdue = abs(waited) >= FLUSH_WITHIN or (pod.ends_by is not None and observed.at > pod.ends_by)
-    return None if is_overdue else Plan(action, _FLUSHING, state.record, requeue_after=REQUEUE_SOON)
+    return None if is_overdue else Plan(action, FLUSHING, state.record, requeue_after=REQUEUE_SOON)

@@ -8,6 +8,7 @@ import pytest
 from e2e.chaos.contradictions import Answer, contradictions
 from etcd_operator.api.conditions import Action
 from etcd_operator.observation import Observation, Unknown
+from etcd_operator.plan.facts.stream import FLUSHING
 from etcd_operator.plan.model import Plan
 from etcd_operator.resources.kinds import Kind
 from tests.builders import (
@@ -232,10 +233,13 @@ def test_the_quorum_of_a_restore_counts_once_it_has_clients(reason, admitted, co
     assert bool(contradictions(status, found)) == contradicts
 
 
-@pytest.mark.parametrize(("reason", "contradicts"), [("Restoring", False), ("NoQuorum", True)])
-def test_members_that_a_restore_is_about_to_stop_do_not_count(reason, contradicts):
+@pytest.mark.parametrize(
+    ("reason", "message", "contradicts"),
+    [("Restoring", FLUSHING, False), ("Restoring", "stopping all members", True), ("NoQuorum", FLUSHING, True)],
+)
+def test_members_that_wait_for_the_change_stream_of_a_restore_do_not_count(reason, message, contradicts):
     conditions = [{"type": kind, "status": "False", "reason": reason} for kind in ("HasQuorum", "Available")]
-    status = {"conditions": conditions, "plan": {"action": "StopCluster"}}
+    status = {"conditions": conditions, "plan": {"action": "StopCluster", "message": message}}
     assert bool(contradictions(status, answers(STABLE))) == contradicts
 
 
