@@ -6,10 +6,17 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action
+from etcd_operator.etcd.client import NO_SPACE
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.plan.facts.placement import leadership_target
 from etcd_operator.plan.facts.rollout import next_restart, not_ready_reason, quorum_remains
-from etcd_operator.plan.graceful_stop import LONG_TRAFFIC_STOP_DELAY, stop_traffic, transfer_leadership, wait_for_stop
+from etcd_operator.plan.graceful_stop import (
+    LONG_TRAFFIC_STOP_DELAY,
+    TRAFFIC_STOP_DELAY,
+    stop_traffic,
+    transfer_leadership,
+    wait_for_stop,
+)
 from etcd_operator.plan.model import Delete, Patch
 from etcd_operator.plan.state import act, wait
 from etcd_operator.resources.kinds import Kind
@@ -17,6 +24,8 @@ from etcd_operator.resources.pod import Restart, member_pod
 from etcd_operator.resources.trust import trust_of_secret
 
 if TYPE_CHECKING:
+    from datetime import timedelta
+
     from etcd_operator.observation import Pod
     from etcd_operator.plan.facts.rollout import NextRestart
     from etcd_operator.plan.model import Plan
@@ -61,7 +70,7 @@ def _in_turn(state: ClusterState, membership: Membership, following: NextRestart
     others_serve = member in membership.in_quorum and membership.size > 1
     # Clients may reach a member that the operator can't.
     if (others_serve or pod.ready) and pod.receives_traffic and membership.size > 1:
-        return stop_traffic(state, _ACTION, pod, lasting=LONG_TRAFFIC_STOP_DELAY)
+        return stop_traffic(state, _ACTION, pod, lasting=_traffic_stop_delay(state))
     if following.awaited:
         return _awaiting(state, following)
     before = _before(state, membership, pod) if others_serve else None
@@ -84,7 +93,12 @@ def _before(state: ClusterState, membership: Membership, pod: Pod) -> Plan | Non
     target = leadership_target(state, membership) if pod.member == membership.leader else None
     if target is not None:
         return act(state, _ACTION, transfer_leadership(membership, target, f"{pod.member} restarts"))
-    return stop_traffic(state, _ACTION, pod, lasting=LONG_TRAFFIC_STOP_DELAY)
+    return stop_traffic(state, _ACTION, pod, lasting=_traffic_stop_delay(state))
+
+
+def _traffic_stop_delay(state: ClusterState) -> timedelta:
+    """Return how long the proxies get. The long delay protects writes, and a full database rejects them anyway."""
+    return TRAFFIC_STOP_DELAY if NO_SPACE in state.observed.etcd.alarms else LONG_TRAFFIC_STOP_DELAY
 
 
 def _numbers(membership: Membership) -> str:

@@ -7,12 +7,13 @@ import pytest
 
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import BlockReason
+from etcd_operator.plan.graceful_stop import TRAFFIC_STOP_DELAY
 from etcd_operator.plan.model import Compact, DisarmAlarms
 from etcd_operator.record.maintenance import Maintenance, Round, RoundCause, Turn, maintenance_status, read_maintenance
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import DEFRAGMENT
 from etcd_operator.resources.start_options import DEFRAGMENT_AT_START, INITIAL_CHECK, USUAL
-from tests.builders import NOW, a_backup, deleting, having, not_responding, reporting, with_joining, without
+from tests.builders import NOW, a_backup, a_pod, deleting, having, not_responding, reporting, with_joining, without
 from tests.unit.plan.decide import block_reasons, created_body, decide, steps_of
 from tests.unit.plan.maintained import (
     AGREED,
@@ -239,6 +240,16 @@ def test_after_the_compaction_only_full_members_are_defragmented():
 def test_a_member_restarts_although_its_file_exceeds_the_quota():
     observed = recorded(COMPACTED, round=replace(ROUND, cause=RoundCause.NO_SPACE, turn=TURN))
     assert steps_of(decide(observed)) == {f"patch Pod {B}"}
+
+
+@pytest.mark.parametrize(
+    ("observed", "cause", "steps"),
+    [(COMPACTED, RoundCause.NO_SPACE, {f"delete Pod {B}"}), (FRAGMENTED, RoundCause.FRAGMENTED, set())],
+    ids=["a full database", "a routine round"],
+)
+def test_only_a_full_database_restarts_after_the_short_wait_for_the_proxies(observed, cause, steps):
+    observed = having(observed, replace(a_pod(B), traffic_stopped_at=NOW - TRAFFIC_STOP_DELAY))
+    assert steps_of(decide(recorded(observed, round=replace(ROUND, cause=cause, turn=TURN)))) == steps
 
 
 def test_only_nospace_is_cleared_when_all_have_room():
