@@ -76,6 +76,7 @@ def run(  # noqa: PLR0913 - one argument for each flag
     gc.freeze()
     gc.set_threshold(100_000, 10, 50)
     asyncio.run(run_operator(settings))
+    gc.freeze()  # spares the collection at the exit
 
 
 if __name__ == "__main__":
