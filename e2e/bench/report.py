@@ -11,6 +11,8 @@ from rich.table import Table
 from e2e.bench.results import Goal, Result, Run, median_of, missed
 
 FOLDER = Path(__file__).parents[2] / "build" / "bench"
+VARIANTS = {"dns": "DNS", "clusters": "clusters"}
+"""The fields of a run that say what was measured, and their names in a title."""
 
 
 def show(console: Console, result: Result, goals: Sequence[Goal]) -> None:
@@ -44,10 +46,13 @@ def flat(run: Run) -> dict[str, Any]:
 
 
 def _tables(title: str, runs: Sequence[Run]) -> Iterator[Table]:
-    """Yield a table for each DNS setting, because a median over both would say nothing."""
-    for kind in dict.fromkeys(run.get("dns") for run in runs):
-        alike = [flat(run) for run in runs if run.get("dns") == kind]
-        yield _table(f"{title}, {kind} DNS" if kind else title, alike)
+    """Yield a table for each DNS setting and each size of a fleet, because a median over them would say nothing."""
+    for variant in dict.fromkeys(map(_variant, runs)):
+        yield _table(title + variant, [flat(run) for run in runs if _variant(run) == variant])
+
+
+def _variant(run: Run) -> str:
+    return "".join(f", {run[key]} {name}" for key, name in VARIANTS.items() if run.get(key))
 
 
 def _table(title: str, runs: Sequence[Mapping[str, Any]]) -> Table:
@@ -56,7 +61,7 @@ def _table(title: str, runs: Sequence[Mapping[str, Any]]) -> Table:
     for number, _ in enumerate(runs, start=1):
         table.add_column(str(number), justify="right")
     table.add_column("median", justify="right", style="bold")
-    for name in dict.fromkeys(name for run in runs for name in run if name != "dns"):
+    for name in dict.fromkeys(name for run in runs for name in run if name not in VARIANTS):
         known = [run for run in runs if name in run]
         table.add_row(name, *(_shown(run.get(name)) for run in runs), _shown(_median(known, name)))
     return table
