@@ -28,10 +28,12 @@ class ConflictingPlansError(Exception):
 
 
 def combined(state: ClusterState, plans: Sequence[Plan]) -> Plan:
-    """Return `plans` as one plan, with the action of the first.
+    """Return `plans` as one plan, with the action of the first that isn't queued.
 
+    A cluster that only waits in the queue is probed and never stalls, so that wait must not hide another one.
     Raises ConflictingPlansError if more than one of them changes the record.
     """
+    plans = sorted(plans, key=lambda plan: plan.queued)
     changes = [plan for plan in plans if plan.record != state.record]
     if len(changes) > 1:
         raise ConflictingPlansError(f"two changes of the record: {'; '.join(plan.message for plan in changes)}")

@@ -5,11 +5,12 @@ from datetime import timedelta
 
 import pytest
 
+from etcd_operator.controllers.probe import is_stable
 from etcd_operator.resources.kinds import Kind
 from tests.builders import NOW, Stage, an_observation, without
 from tests.unit.plan.decide import decide
 from tests.unit.plan.maintained import CALM, MI, A, all_report, recorded
-from tests.unit.plan.rotating import asked, ca_changes, ca_of, in_stage, settled, written
+from tests.unit.plan.rotating import asked, ca_changes, ca_of, in_stage, seen, settled, written
 from tests.unit.plan.test_ca import hibernated
 from tests.unit.plan.test_defragmentation import COMPACTED, FRAGMENTED, FULL, ROUND, annotated
 
@@ -58,6 +59,14 @@ def test_the_rotation_of_a_ca_that_is_about_to_expire_does_not_wait():
     observed = written(replace(asked(STABLE), at=ca_of(STABLE).expires_at - timedelta(days=6)))
     assert ca_changes(behind_others(observed)) == ca_changes(observed)
     assert not decide(behind_others(observed)).queued
+
+
+def test_a_queued_defragmentation_does_not_hide_the_wait_of_a_rotation():
+    rotating = all_report(in_stage(1, asked(CALM)), db_size=600 * MI, db_size_in_use=100 * MI)
+    observed = behind_others(seen(rotating, handshakes={}))
+    plan = decide(observed)
+    assert (plan.action, plan.queued, plan.steps) == ("UpdateCAs", True, ())
+    assert not is_stable(observed, plan)
 
 
 def test_a_long_wait_in_the_queue_is_no_stall():
