@@ -172,6 +172,8 @@ class Driver:
             self.injector.do(found)
         except (KubeError, LocalClusterError) as error:
             return self._skip(fault, str(error))
+        except AssertionError as error:
+            raise AssertionError(f"#{fault.number} {fault.kind}: {error}") from error
         self._last_change = self.now()
         record = InjectedFault(
             found, view.holder, self._last_change, undone=None if fault.seconds else self._last_change

@@ -3,6 +3,7 @@
 Each needs a compaction, so the writes before it are read at their own revisions first.
 """
 
+import json
 from collections.abc import Callable
 from dataclasses import dataclass
 
@@ -10,7 +11,7 @@ from e2e.chaos.restores import Restores
 from e2e.cluster import Cluster
 from e2e.support import maintenance
 from e2e.support.clusters import EtcdCluster
-from e2e.support.kube import Kind
+from e2e.support.kube import Json, Kind
 from e2e.support.waiting import eventually
 
 
@@ -40,6 +41,8 @@ class Upkeep:
     def damage(self, member: str, meanwhile: Callable[[], None]) -> None:
         """Change a value on the disk of `member`. Its claim is deleted afterwards, as a user would."""
         self._prepare()
+        # After an earlier fault, a member may only be trusted again when ten minutes have passed since a comparison.
+        self._patch_status({"hashCheck": {"triedAt": None}})
         maintenance.damage_a_value(self.cluster, self.target, member)
         self.restores.compact()
         eventually(lambda: self.target.status()["maintenance"]["hashCheck"]["repairedAt"])
@@ -50,10 +53,13 @@ class Upkeep:
     def _prepare(self) -> dict[str, object]:
         """Lift the limits on the number of repairs, and return the last defragmentation."""
         self.restores.check()
-        patch = '--patch={"status":{"maintenance":{"noSpaceRepairs":null,"hashCheck":{"repairedAt":null}}}}'
-        name = (f"--namespace={self.target.namespace}", "patch", "etcd", self.target.name)
-        self.target.kube.kubectl(*name, "--subresource=status", "--type=merge", patch)
+        self._patch_status({"noSpaceRepairs": None, "hashCheck": {"repairedAt": None}})
         return maintenance.last_round(self.target)
+
+    def _patch_status(self, fields: Json) -> None:
+        patch = json.dumps({"status": {"maintenance": fields}})
+        name = (f"--namespace={self.target.namespace}", "patch", "etcd", self.target.name)
+        self.target.kube.kubectl(*name, "--subresource=status", "--type=merge", f"--patch={patch}")
 
     def _await_round(self, before: dict[str, object], meanwhile: Callable[[], None]) -> None:
         def has_begun() -> None:

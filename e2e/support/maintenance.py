@@ -90,7 +90,8 @@ def damage_a_value(cluster: Cluster, orders: EtcdCluster, member: str, *, is_com
 
 
 def _all_are_trusted(orders: EtcdCluster) -> None:
-    assert set(orders.status()["maintenance"]["hashCheck"]["trusted"]) == set(orders.members())
+    hashes = orders.status()["maintenance"]["hashCheck"]
+    assert set(hashes["trusted"]) == set(orders.members()), f"not all members are trusted: {hashes}"
 
 
 def is_replaced(orders: EtcdCluster, member: str, *, within: float = DEADLINE) -> None:
