@@ -97,7 +97,7 @@ def _before(state: ClusterState, membership: Membership, pod: Pod) -> Plan | Non
 
 
 def _traffic_stop_delay(state: ClusterState) -> timedelta:
-    """Return how long the proxies get. The long delay protects writes, and a full database rejects them anyway."""
+    """Return how long the proxies get. The long delay protects writes, most of which a full database rejects."""
     return TRAFFIC_STOP_DELAY if NO_SPACE in state.observed.etcd.alarms else LONG_TRAFFIC_STOP_DELAY
 
 
