@@ -59,6 +59,10 @@ class Volume:
             f": ${{at:?the log does not hold it}}; {script}"
         )
 
+    def database_holds(self, text: str) -> bool:
+        """Return whether etcd has written `text` to the database file."""
+        return "yes" in self._run(f"grep --quiet --fixed-strings '{text}' data/member/snap/db && echo yes || echo no")
+
     def damage_database(self, text: str) -> None:
         """Change the first byte of each `text` in the database, also under a running etcd."""
         self._run(

@@ -85,7 +85,14 @@ def damage_a_value(cluster: Cluster, orders: EtcdCluster, member: str, *, is_com
         etcd.put(value[::-1], value)
         for _ in range(6):  # Each write moves the database's last page. These fill it, so that the value stays put.
             etcd.put("filler", VALUE[:8192])
-    eventually(lambda: volume.damage_database(value))
+        last = f"last-{secrets.token_hex(4)}"
+        etcd.put("filler", last)
+
+    def has_committed() -> None:
+        assert volume.database_holds(last), f"{member} has not committed the writes to its database"
+
+    eventually(has_committed)  # etcd commits after it has responded, and the value's page can move until then.
+    volume.damage_database(value)
     return value
 
 
