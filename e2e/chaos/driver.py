@@ -7,7 +7,16 @@ from math import inf
 from typing import Protocol
 
 from e2e.chaos.cluster_state import ClusterView
-from e2e.chaos.faults import REPAIRED_WHILE_ACTIVE, STATUS_MAY_BE_WRONG, Fault, Kind, NotPossible, Target, choose_target
+from e2e.chaos.faults import (
+    OF_THE_DATABASE,
+    REPAIRED_WHILE_ACTIVE,
+    STATUS_MAY_BE_WRONG,
+    Fault,
+    Kind,
+    NotPossible,
+    Target,
+    choose_target,
+)
 from e2e.cluster import LocalClusterError
 from e2e.cluster.progress import readable
 from e2e.support.kube import KubeError
@@ -168,6 +177,7 @@ class Driver:
         if isinstance(found, NotPossible):
             timed_out = self.now() > max(since, self._last_active) + SKIP_AFTER
             return timed_out and self._skip(fault, found.reason)
+        began = self.now()
         try:
             self.injector.do(found)
         except (KubeError, LocalClusterError) as error:
@@ -175,9 +185,8 @@ class Driver:
         except AssertionError as error:
             raise AssertionError(f"#{fault.number} {fault.kind}: {error}") from error
         self._last_change = self.now()
-        record = InjectedFault(
-            found, view.holder, self._last_change, undone=None if fault.seconds else self._last_change
-        )
+        done = began if fault.kind in OF_THE_DATABASE else self._last_change
+        record = InjectedFault(found, view.holder, done, undone=None if fault.seconds else self._last_change)
         self.records.append(record)
         self._active.append(record)
         duration = f" for {readable(fault.seconds)}" if fault.seconds else ""

@@ -49,6 +49,9 @@ RESTORES = frozenset({Kind.RESTORE_BACKUP, Kind.RESTORE_MOMENT, Kind.LOSE_MAJORI
 OF_A_MEMBER = frozenset({Kind.KILL, Kind.DELETE_POD, Kind.LOSE_VOLUME})
 OF_A_NODE = frozenset({Kind.POWER_CUT, Kind.LOSE_NODE, Kind.FREEZE, Kind.ISOLATE})
 OF_THE_NETWORK = frozenset({Kind.ISOLATE, Kind.PARTITION_ALL, Kind.CUT_OPERATOR, Kind.SILENCE})
+OF_THE_DATABASE = frozenset({Kind.FRAGMENT, Kind.FILL_UP, Kind.DAMAGE})
+"""Their injection returns only when the operator has repaired them."""
+
 OF_ADMISSION = frozenset({Kind.INJECT, Kind.SLOW_WEBHOOK, Kind.DEAD_WEBHOOK, Kind.REJECT_STATUS})
 """Webhooks and policies, as other users install them. A member's Pod is deleted while they are in effect."""
 
@@ -58,7 +61,7 @@ STATUS_MAY_BE_WRONG = frozenset({Kind.FREEZE, Kind.ISOLATE, Kind.PARTITION_ALL, 
 `CUT_OPERATOR` isn't one of them: the other operator reaches all members, and takes over the Lease.
 """
 
-REPAIRED_WHILE_ACTIVE = frozenset({Kind.LOSE_NODE, Kind.INJECT, Kind.SLOW_WEBHOOK, Kind.REJECT_STATUS})
+REPAIRED_WHILE_ACTIVE = OF_THE_DATABASE | {Kind.LOSE_NODE, Kind.INJECT, Kind.SLOW_WEBHOOK, Kind.REJECT_STATUS}
 """Faults that the operator repairs while they last."""
 
 ROUND = (

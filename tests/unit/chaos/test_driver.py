@@ -8,7 +8,7 @@ import pytest
 
 from e2e.chaos.cluster_state import ClusterView, MemberPod
 from e2e.chaos.driver import RECOVERY_TIMEOUT, SKIP_AFTER, Driver, InjectedFault, excluded_times
-from e2e.chaos.faults import OF_ADMISSION, REPAIRED_WHILE_ACTIVE, Fault, Kind, Target
+from e2e.chaos.faults import OF_ADMISSION, OF_THE_DATABASE, REPAIRED_WHILE_ACTIVE, Fault, Kind, Target
 from e2e.support.kube import KubeError
 
 HEALTHY = ClusterView(
@@ -95,6 +95,17 @@ def test_a_lasting_fault_is_undone_in_time_and_its_recovery_counts_from_then() -
     assert record.undone is not None
     assert record.undone - record.done == pytest.approx(10, abs=0.5)
     assert record.recovery == pytest.approx(3, abs=0.5)
+
+
+@pytest.mark.parametrize("kind", sorted(OF_THE_DATABASE))
+def test_the_recovery_of_a_database_includes_the_repair_that_its_injection_waits_for(kind: Kind) -> None:
+    class Repairing(World):
+        def do(self, aim: Target) -> None:
+            self.rest(40.0)
+            super().do(aim)
+
+    (record,) = Repairing(heals=0.0).run(fault(1, kind)).records
+    assert record.recovery == pytest.approx(40, abs=0.5)
 
 
 def test_no_fault_starts_after_the_end_but_the_last_one_is_undone_and_recovers() -> None:
