@@ -10,7 +10,9 @@ import tempfile
 import time
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Self
+from typing import Annotated, Self
+
+import typer
 
 from e2e.bench import report
 from e2e.bench.backups import LocalScenario
@@ -164,5 +166,14 @@ GOALS = (
 
 SCENARIO = LocalScenario("one operator with 100 and with 1,000 clusters", GOALS, measure)
 
+
+def main(
+    clusters: Annotated[int, typer.Argument(min=10, help="How many clusters the operator serves.")],
+    seconds: Annotated[int, typer.Argument(min=1, help="How long to watch them after they have settled.")],
+) -> None:
+    """Measure one size of the fleet, and print its figures as JSON. Settling takes some minutes."""
+    print(json.dumps(measure_size(clusters, seconds), indent=2))
+
+
 if __name__ == "__main__":
-    print(json.dumps(measure_size(int(sys.argv[1]), float(sys.argv[2])), indent=2))
+    typer.run(main)
