@@ -27,6 +27,15 @@ def _domain(value: str) -> str:
     return value
 
 
+def _limit(value: str | int) -> int:
+    try:
+        if (limit := int(value)) >= 0:
+            return limit
+    except ValueError:
+        pass
+    raise click.BadParameter("write a whole number, such as 10, or 0 for no limit")
+
+
 @app.command()
 @click.option("--start-check-image", required=True, help="The operator's own image, for the members' start check.")
 @click.option("--lease-namespace", required=True, envvar="POD_NAMESPACE", help="Where the leader's Lease is kept.")
@@ -43,7 +52,8 @@ def _domain(value: str) -> str:
 @click.option(
     "--max-concurrent-maintenance",
     default=DEFAULT_LIMIT,
-    type=click.IntRange(min=0),
+    type=_limit,
+    metavar="INTEGER",
     help="How many clusters may defragment or rotate their CAs at the same time; 0 for no limit.",
 )
 @click.option("--http-port", default=8080, help="Port of /livez, /readyz and /metrics.")
