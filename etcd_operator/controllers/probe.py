@@ -17,6 +17,7 @@ from etcd_operator.api.maintenance import DEFRAG_ABOVE_PERCENT
 from etcd_operator.etcd.errors import EtcdError
 from etcd_operator.observation import MemberView, Observation, Unknown
 from etcd_operator.plan.facts.defragmentation import Database, is_fragmented, is_urgent
+from etcd_operator.plan.model import Awaited
 from etcd_operator.plan.schedule import ScheduleError, next_slot
 from etcd_operator.resources import admitted
 from etcd_operator.resources.tuning import tuning
@@ -48,7 +49,7 @@ CLOCK_JUMP = 5.0
 def is_stable(observed: Observation, plan: Plan) -> bool:
     """Return whether the plan waits for nothing that only a reconcile could see, and the reads it needs succeeded."""
     cluster, stream = observed.cluster, observed.stream
-    is_queued = plan.queued and plan.action is Action.WAIT_FOR_MAINTENANCE
+    is_queued = plan.awaits is Awaited.OTHER_CLUSTERS
     if plan.steps or plan.blocked or not (is_queued or plan.action in {Action.STABLE, Action.HIBERNATED}):
         return False
     adoption = cluster.record.adoption

@@ -12,7 +12,7 @@ from etcd_operator.api.adoption import AdoptionPhase
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.plan.facts.adoption import is_at_limit
 from etcd_operator.plan.holds import Operation, hold
-from etcd_operator.plan.model import REQUEUE_STABLE, Blocker, Create, Plan, Promote, Remove, Step
+from etcd_operator.plan.model import REQUEUE_STABLE, Awaited, Blocker, Create, Plan, Promote, Remove, Step
 from etcd_operator.plan.operations import disrupts, operations
 from etcd_operator.plan.step_names import described, key_of
 from etcd_operator.resources.kinds import Kind
@@ -33,7 +33,7 @@ def combined(state: ClusterState, plans: Sequence[Plan]) -> Plan:
     A cluster that only waits in the queue is probed and never stalls, so that wait must not hide another one.
     Raises ConflictingPlansError if more than one of them changes the record.
     """
-    plans = sorted(plans, key=lambda plan: plan.queued)
+    plans = sorted(plans, key=lambda plan: plan.awaits is Awaited.OTHER_CLUSTERS)
     changes = [plan for plan in plans if plan.record != state.record]
     if len(changes) > 1:
         raise ConflictingPlansError(f"two changes of the record: {'; '.join(plan.message for plan in changes)}")

@@ -285,6 +285,7 @@ class Awaited(Enum):
 
     USER = auto()
     BACKUP = auto()
+    OTHER_CLUSTERS = auto()
 
 
 @dataclass(frozen=True, slots=True)
@@ -304,7 +305,8 @@ class Plan:
     independent: if one fails, the others still run. After `requeue_after` seconds the cluster is reconciled again, or
     earlier if something changes. `under_way` is whether a disruption that needs no more steps hasn't ended yet.
     `auth` and `tls` are saved together with `record`; None keeps what is saved.
-    A plan is `queued` if a defragmentation or a rotation waits for those of other clusters.
+    A plan is `queued` if a defragmentation or a rotation waits for those of other clusters. It `awaits` other
+    clusters only if it waits for nothing else.
     """
 
     action: Action

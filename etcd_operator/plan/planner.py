@@ -74,7 +74,7 @@ from etcd_operator.plan.facts.member_certificates import stage_texts
 from etcd_operator.plan.facts.rollback import with_rollback
 from etcd_operator.plan.facts.stream import awaiting_flush
 from etcd_operator.plan.in_place.phases import restore_in_place
-from etcd_operator.plan.model import REQUEUE_STABLE, Patch, Plan
+from etcd_operator.plan.model import REQUEUE_STABLE, Awaited, Blocker, Patch, Plan
 from etcd_operator.plan.pins import with_pins
 from etcd_operator.plan.requests import with_waiting_requests
 from etcd_operator.plan.rollback import contain_rollback
@@ -237,15 +237,17 @@ def _manage(state: ClusterState) -> Plan:
     is_busy = any(concerns_certificates(step) for decision in decisions for step in decision.steps)
     if (of_cas := renew_cas(state) if is_busy else update_cas(state)) is not None:
         decisions.append(of_cas)
-    if not decisions and (copy := keep_client_ca(state)) is not None:
-        decisions = [copy]
+    if all(each.awaits is Awaited.OTHER_CLUSTERS for each in decisions) and (idle := _when_idle(state, against)):
+        decisions.append(idle)
     if decisions:
         return replace(combined(state, decisions), blocked=against)
+    return Plan(Action.STABLE, "the cluster matches its spec", state.record, requeue_after=REQUEUE_STABLE)
+
+
+def _when_idle(state: ClusterState, against: tuple[Blocker, ...]) -> Plan | None:
+    """Return what is left to do or to report when no other rule is at work."""
+    if (copy := keep_client_ca(state)) is not None:
+        return copy
     if against:
-        return Plan(Action.BLOCKED, against[0].message, state.record, blocked=against, requeue_after=REQUEUE_STABLE)
-    return (
-        wait_for_members(state)
-        or await_adoption(state)
-        or await_tls(state)
-        or Plan(Action.STABLE, "the cluster matches its spec", state.record, requeue_after=REQUEUE_STABLE)
-    )
+        return Plan(Action.BLOCKED, against[0].message, state.record, requeue_after=REQUEUE_STABLE)
+    return wait_for_members(state) or await_adoption(state) or await_tls(state)

@@ -39,7 +39,7 @@ def with_stall(observed: Observation, plan: Plan) -> Plan:
     """Return `plan`, blocked if it has waited too long. Beside another blocker, only if there is more to say."""
     if plan.steps or plan.record != observed.cluster.record or plan.action in _NO_WAIT:
         return plan
-    if plan.awaits is Awaited.USER or (plan.queued and plan.action is Action.WAIT_FOR_MAINTENANCE):
+    if plan.awaits in {Awaited.USER, Awaited.OTHER_CLUSTERS}:
         return plan
     since = observed.cluster.reported.unchanged_since(plan.action, plan.message, observed.at)
     causes = [*_finalizers(observed), *_unreachable(observed)]

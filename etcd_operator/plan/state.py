@@ -11,7 +11,7 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.caching import cached_by_identity
 from etcd_operator.etcd.versions import knows_flag, parse_version, running_version
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.model import Plan
+from etcd_operator.plan.model import Awaited, Plan
 from etcd_operator.resources.ca import read_authorities
 from etcd_operator.resources.data_state import DataState, state_in
 from etcd_operator.resources.names import SUFFIX_ALPHABET, SUFFIX_LENGTH, Identity, member_name, member_of
@@ -381,7 +381,7 @@ def act(state: ClusterState, action: Action, step: Step) -> Plan:
 
 def wait_in_queue(state: ClusterState, reason: str) -> Plan:
     """Return the plan that waits for the defragmentations and rotations of other clusters."""
-    return Plan(Action.WAIT_FOR_MAINTENANCE, reason, state.record, queued=True)
+    return Plan(Action.WAIT_FOR_MAINTENANCE, reason, state.record, awaits=Awaited.OTHER_CLUSTERS, queued=True)
 
 
 def wait(state: ClusterState, action: Action, reason: str, *, soon: bool = False) -> Plan:

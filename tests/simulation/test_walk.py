@@ -51,6 +51,12 @@ def test_a_restore_may_begin_between_a_stage_of_the_tls_modes_and_the_secret_tha
     assert not run(History({"pace": 6}, steps)).failure
 
 
+@pytest.mark.parametrize("failed", [(0,), (0, 1)])
+def test_a_queued_rotation_does_not_hide_failed_members(failed):
+    queued = (("other clusters restart", True), ("rotate",), ("wait", 2))
+    assert not run(History({}, (*queued, *(("cut off", number) for number in failed), ("settle",)))).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

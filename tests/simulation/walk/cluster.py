@@ -154,6 +154,7 @@ class Cluster:
             invariants.check_at_rest(world)
             truthful.is_green_only_if_true(world, world.status)
             truthful.says_what_waits(world)
+            truthful.queue_hides_nothing(world)
             streams.check_at_rest(world)
             self.witness.check_at_rest(world)
             truthful.probes_miss_nothing(world)

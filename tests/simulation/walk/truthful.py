@@ -7,9 +7,11 @@
 | S3 | the reason of each blocker is true (reasons.py) |
 | S4 | without a blocker, the cluster ends as specified |
 | S5 | where the operator only probes, a reconcile would change neither the status nor anything else |
+| S6 | the plan begins with the wait for other clusters only if all voters serve |
 """
 
 import json
+import re
 from dataclasses import replace
 from datetime import timedelta
 
@@ -59,6 +61,14 @@ def is_green_only_if_true(world, status):
     if said["Degraded"] == "False":
         unhealthy = sorted(known.voters - known.healthy - {*status["membership"].get("joining", ())})
         require(world, not unhealthy, f"S1: not Degraded, but {unhealthy} don't serve")
+
+
+def queue_hides_nothing(world):
+    """Check a cluster that says that it waits for its turn, once nothing changes any more."""
+    plan = world.status["plan"]
+    if re.match(r"the \w+ is waiting: other clusters come first", plan["message"]):
+        unhealthy = sorted({*world.record.voters} - actual_state(world).healthy)
+        require(world, not unhealthy, f"S6: the plan only reports the queue, but {unhealthy} don't serve")
 
 
 def probes_miss_nothing(world):

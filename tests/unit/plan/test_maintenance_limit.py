@@ -6,13 +6,15 @@ from datetime import timedelta
 import pytest
 
 from etcd_operator.controllers.probe import is_stable
+from etcd_operator.plan.model import KeepCA
 from etcd_operator.resources.kinds import Kind
-from tests.builders import NOW, Stage, an_observation, without
+from tests.builders import MEMBERS, NOW, Stage, an_observation, not_responding, without
 from tests.unit.plan.decide import decide
 from tests.unit.plan.maintained import CALM, MI, A, all_report, recorded
 from tests.unit.plan.rotating import asked, ca_changes, ca_of, in_stage, seen, settled, written
 from tests.unit.plan.test_ca import hibernated
 from tests.unit.plan.test_defragmentation import COMPACTED, FRAGMENTED, FULL, ROUND, annotated
+from tests.unit.plan.test_stalls import later, stall
 
 STABLE = an_observation(Stage.STABLE)
 
@@ -67,6 +69,27 @@ def test_a_queued_defragmentation_does_not_hide_the_wait_of_a_rotation():
     plan = decide(observed)
     assert (plan.action, plan.queued, plan.steps) == ("UpdateCAs", True, ())
     assert not is_stable(observed, plan)
+
+
+@pytest.mark.parametrize(
+    ("observed", "action"),
+    [
+        (not_responding(CALM, MEMBERS[2]), "WaitForMembers"),
+        (not_responding(CALM, *MEMBERS[:3]), "WaitForMembers"),
+        (not_responding(annotated(FRAGMENTED, "1"), MEMBERS[2]), "WaitForMaintenance"),
+    ],
+)
+def test_a_queued_rotation_does_not_hide_an_unreachable_member(observed, action):
+    queued = behind_others(asked(observed))
+    plan = decide(queued)
+    assert (plan.action, plan.queued) == (action, True)
+    assert plan.message.startswith(decide(observed).message)
+    assert "the operator can't reach" in stall(later(queued, 60))
+
+
+def test_the_copy_of_the_client_ca_does_not_wait_for_the_queue():
+    plan = decide(behind_others(replace(FRAGMENTED, kept_cas={})))
+    assert ([type(step) for step in plan.steps], plan.queued) == ([KeepCA], True)
 
 
 def test_a_long_wait_in_the_queue_is_no_stall():
