@@ -44,12 +44,15 @@ class MaintenanceLimit:
     """The clusters that are at work, each with the time until which it counts, and the queue. A `limit` of 0 is none.
 
     Until `is_complete`, clusters may be at work that aren't known yet, so no other may start.
+
+    The queue says for each cluster whether it is ready to start. A cluster that isn't, for example during a backup,
+    lets others pass, but keeps its place until it has had its turn.
     """
 
     limit: int = 0
     is_complete: bool = True
     _working: dict[Key, datetime] = field(default_factory=dict)
-    _queue: dict[Key, None] = field(default_factory=dict)
+    _queue: dict[Key, bool] = field(default_factory=dict)
 
     def reached_for(self, key: Key, status: Json, now: datetime) -> int:
         """Return the limit if the cluster with this saved `status` has to wait for others; otherwise 0."""
@@ -61,7 +64,9 @@ class MaintenanceLimit:
         if not self.is_complete:
             return 0 if _was_working(status) else self.limit
         free = max(self.limit - len(self._working), 0)
-        return 0 if len(self._queue) < free or key in itertools.islice(self._queue, free) else self.limit
+        ready = (each for each, is_ready in self._queue.items() if is_ready or each == key)
+        first = list(itertools.islice(ready, free))
+        return 0 if len(first) < free or key in first else self.limit
 
     def update(self, key: Key, status: Json, now: datetime, *, queued: bool, rotates: bool) -> None:
         """Take note of a plan that followed from `reached_for`. Nothing may be awaited between the two calls.
@@ -69,16 +74,18 @@ class MaintenanceLimit:
         `status` is the plan's. `rotates` is whether it has a step that starts or continues a rotation.
         """
         if queued:
-            self._queue.setdefault(key)
+            self._queue[key] = True
         elif self.limit and (rotates or _is_working(status)) and not self.reached_for(key, status, now):
             self._queue.pop(key, None)
             self._working[key] = _counts_until(status, now)
         else:
-            self.leave(key)
+            self._working.pop(key, None)
+            self.skip(key)
 
     def skip(self, key: Key) -> None:
-        """Take a cluster out of the queue, because its reconcile has failed."""
-        self._queue.pop(key, None)
+        """Let others pass a cluster in the queue, because it can't start now."""
+        if key in self._queue:
+            self._queue[key] = False
 
     def leave(self, key: Key) -> None:
         """Forget a cluster."""

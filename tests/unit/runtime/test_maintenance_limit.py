@@ -36,6 +36,25 @@ def test_clusters_take_their_turns_in_order():
     assert [name for name in "fedcb" if starts(limit, name)] == ["c", "b"]
 
 
+def test_a_cluster_lets_others_pass_during_its_backup_and_keeps_its_place():
+    limit = MaintenanceLimit(1)
+    assert [name for name in "abcd" if starts(limit, name)] == ["a"]
+    limit.update(("shop", "b"), status("Stable", {}), NOW, queued=False, rotates=False)
+    limit.leave(("shop", "a"))
+    assert [name for name in "dcb" if starts(limit, name)] == ["c"]
+    limit.leave(("shop", "c"))
+    assert [name for name in "db" if starts(limit, name)] == ["b"]
+
+
+def test_a_cluster_that_has_had_its_turn_queues_behind_the_others():
+    limit = MaintenanceLimit(1)
+    assert [name for name in "abc" if starts(limit, name)] == ["a"]
+    limit.leave(("shop", "a"))
+    assert starts(limit, "b")
+    limit.update(("shop", "b"), status("Stable", {}), NOW, queued=False, rotates=False)
+    assert [name for name in "bc" if starts(limit, name)] == ["c"]
+
+
 def test_a_limit_of_0_is_none():
     limit = MaintenanceLimit(0, is_complete=False)
     assert all(starts(limit, name) for name in "abcde")
