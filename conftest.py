@@ -22,6 +22,8 @@ SLOW_FILES = (
     "tests/integration/backup/test_volumes.py",
     "tests/integration/test_start_guard.py",
     "tests/integration/test_installs.py",
+    "tests/integration/test_tls_modes.py",
+    "tests/integration/test_peers.py",
     "e2e/scenarios/test_operator_upgrade.py",
     "e2e/scenarios/test_chaos.py",
     "e2e/scenarios/test_adoption.py",

@@ -166,6 +166,20 @@ async def client() -> AsyncIterator[GrpcEtcdClient]:
         await client.close()
 
 
+def await_cluster_version(members: Iterable[Running]) -> None:
+    """Wait until the members of a new cluster know its version, which can be seconds after they accept writes.
+
+    Until then, a joining member exits with "incompatible with current running cluster". Kubernetes would restart it.
+    """
+    for member in members:
+        member.await_probe("/readyz")
+        until(partial(_knows_cluster_version, member), f"{member.name} knows the cluster version", seconds=DEADLINE)
+
+
+def _knows_cluster_version(member: Running) -> bool:
+    return "\netcd_cluster_version{" in member.probe("/metrics")[1]
+
+
 async def agreed_list(client: GrpcEtcdClient, at: Endpoint) -> MemberList:
     """Return the member list as soon as the member serves clients.
 

@@ -54,8 +54,7 @@ async def test_a_joining_member_starts_once_etcd_lists_it_and_waits_once_it_is_r
     for member in members:
         assert member.await_start_check() is ExitCode.PASSED
         member.run_etcd()
-    for member in members:
-        member.await_probe("/readyz")
+    rendered.await_cluster_version(members)
     at = cluster.endpoint(members[0])
     cluster_id = (await agreed_list(client, at)).cluster_id
     await write(client, at)

@@ -117,8 +117,7 @@ async def test_an_initial_member_that_starts_late_joins_the_bootstrapped_cluster
     cluster: Cluster, client: GrpcEtcdClient
 ) -> None:
     others = [cluster.start(member, NEW) for member in MEMBERS[1:]]
-    for member in others:
-        member.await_probe("/readyz")
+    rendered.await_cluster_version(others)
     bootstrapped = await agreed_list(client, cluster.endpoint(others[0]))
     late = cluster.start(MEMBERS[0], LATE)
     late.await_probe("/readyz")
@@ -135,8 +134,7 @@ def test_a_first_start_that_reached_no_peer_can_be_repeated(cluster: Cluster) ->
     assert not list(late.member.glob("wal/*.wal"))
 
     others = [cluster.start(member, NEW) for member in MEMBERS[1:]]
-    for member in others:
-        member.await_probe("/readyz")
+    rendered.await_cluster_version(others)
     late = cluster.start(MEMBERS[0], LATE)
     assert late.verdict is ExitCode.PASSED
     late.await_probe("/readyz")

@@ -105,6 +105,7 @@ async def test_a_guest_passes_its_start_check_and_forms_a_quorum_with_the_next_s
     first = TLS(ClientTLS.MUTUAL, stages[0], guest=True)
     running = {member: _start(cluster, member, first, NEW) for member in (A, B)}
     await _all_serve(cluster, client, running)
+    rendered.await_cluster_version(running.values())
     running[C] = _start(cluster, C, first, FirstStart(InitialClusterState.EXISTING, peers=others(C)))
     await _all_serve(cluster, client, running)
     assert "etcd_server_quota_backend_bytes -1" in running[C].probe("/metrics")[1]
