@@ -141,7 +141,7 @@ class Tools:
         except ExistingClusterError:
             raise
         except LocalClusterError:
-            # Kubernetes still reports the container that ended. Try again until it reports the new one.
+            # Kubernetes still reports no container, or the one that ended. Try again until it reports the new one.
             return False
         return True
 

@@ -1,13 +1,18 @@
 """Kills processes of Pods, directly on their node."""
 
-from e2e.cluster import Cluster
+from e2e.cluster import Cluster, LocalClusterError
 from e2e.support.kube import Json
 
 
 def signal_container(cluster: Cluster, pod: Json, container: str, signal: str) -> None:
-    """Send `signal` to the main process of a Pod's container."""
-    statuses = pod["status"]["containerStatuses"]
-    identifier = next(status["containerID"] for status in statuses if status["name"] == container)
+    """Send `signal` to the main process of a Pod's container.
+
+    Raises LocalClusterError if the Pod's status names no running container. It can lag behind by seconds.
+    """
+    statuses = pod["status"].get("containerStatuses", ())
+    identifier = next((status.get("containerID") for status in statuses if status["name"] == container), None)
+    if identifier is None:
+        raise LocalClusterError(f"Kubernetes hasn't reported the container {container} of {pod['metadata']['name']}")
     _signal(cluster, pod, identifier.removeprefix("containerd://"), signal)
 
 
