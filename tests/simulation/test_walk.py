@@ -57,6 +57,10 @@ def test_a_queued_rotation_does_not_hide_failed_members(failed):
     assert not run(History({}, (*queued, *(("cut off", number) for number in failed), ("settle",)))).failure
 
 
+def test_a_needless_restore_is_rejected_while_the_cluster_is_only_probed():
+    assert not run(History({}, (("restore", "volumes"), ("wait", 8), ("settle",)))).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

@@ -80,7 +80,17 @@ def probes_miss_nothing(world):
     )
     other.tick()
     is_routine = any(MINIMUM_REVISION in getattr(call, "body", {}).get("data", {}) for call in other.calls)
-    require(world, is_routine or not other.calls, f"S5: the probes have missed: {'; '.join(map(str, other.calls))}")
+    missed = [str(call) for call in other.calls if not _reports_restore(call)]
+    require(world, is_routine or not missed, f"S5: the probes have missed: {'; '.join(missed)}")
+
+
+def _reports_restore(call):
+    """Return whether the call comes from the reconciler of an EtcdRestore, which polls and doesn't depend on probes."""
+    if not isinstance(call, Call):
+        return False
+    if call.kind is Kind.EVENT:
+        return call.body["regarding"]["kind"] == "EtcdRestore"
+    return call.kind is Kind.RESTORE and call.status
 
 
 def says_what_waits(world):
