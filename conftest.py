@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 import pytest
@@ -88,6 +90,13 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     if report.when == "call" and report.failed:
         item.stash[FAILED] = True
     return report
+
+
+def pytest_runtest_logreport(report: pytest.TestReport) -> None:
+    """Save a failure at once if tests/run-parts asks for it. pytest prints it only at the end, up to an hour later."""
+    if report.failed and (path := os.environ.get("FAILURES_LOG")) and "PYTEST_XDIST_WORKER" not in os.environ:
+        with Path(path).open("a") as log:
+            log.write(f"--- {report.nodeid} ---\n{report.longreprtext}\n\n")
 
 
 @pytest.hookimpl(wrapper=True, trylast=True)

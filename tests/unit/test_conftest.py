@@ -1,4 +1,4 @@
-"""After a failed test, the next test of the file gets new fixtures."""
+"""A failed test is reported at once, and the next test of the file gets new fixtures."""
 
 from __future__ import annotations
 
@@ -43,3 +43,19 @@ def test_only_fixtures_with_module_scope_are_recreated_after_a_failure(pytester:
     pytester.makeconftest(Path(__file__).parents[2].joinpath("conftest.py").read_text())
     pytester.makepyfile(TESTS)
     pytester.runpytest_inprocess("-p", "no:asyncio").assert_outcomes(passed=3, failed=1)
+
+
+def test_a_failure_is_saved_before_the_next_test_runs(pytester, monkeypatch):
+    monkeypatch.setenv("FAILURES_LOG", "failures.log")
+    monkeypatch.delenv("PYTEST_XDIST_WORKER", raising=False)
+    pytester.makeconftest(Path(__file__).parents[2].joinpath("conftest.py").read_text())
+    pytester.makepyfile("""
+        from pathlib import Path
+
+        def test_first():
+            raise KeyError("the cause")
+
+        def test_second():
+            assert "KeyError: 'the cause'" in Path("failures.log").read_text()
+    """)
+    pytester.runpytest_inprocess("-p", "no:asyncio").assert_outcomes(passed=1, failed=1)
