@@ -30,10 +30,12 @@ class Stack:
 
     def install(self, **values: Any) -> Self:
         """Install or upgrade it with `values`."""
-        where = (f"--kubeconfig={self.kube.kubeconfig}", f"--namespace={self.namespace}")
-        command = (binaries.ensure("helm"), "upgrade", "--install", RELEASE, STACK, *where, "--values=-")
-        output(command, stdin=yaml.safe_dump(values), timeout=180)
+        self._helm("upgrade", "--install", RELEASE, str(STACK), "--values=-", stdin=yaml.safe_dump(values))
         return self
+
+    def uninstall(self) -> None:
+        """Remove it, if it is installed."""
+        self._helm("uninstall", RELEASE, "--ignore-not-found")
 
     def prometheus(self, shard: int = 0) -> Prometheus:
         """Return a shard's Prometheus, whichever replica its Service chooses."""
@@ -56,6 +58,10 @@ class Stack:
             assert up == members, f"Prometheus scrapes {up:.0f} members of {cluster}, not {members}"
 
         eventually(check, every=1)
+
+    def _helm(self, *arguments: str, stdin: str = "") -> None:
+        where = (f"--kubeconfig={self.kube.kubeconfig}", f"--namespace={self.namespace}")
+        output((binaries.ensure("helm"), *arguments, *where), stdin=stdin, timeout=180)
 
     def _proxy(self, target: str) -> Prometheus:
         return Prometheus(lambda path: self.kube.raw(f"/api/v1/namespaces/{self.namespace}/{target}:9090/proxy{path}"))
