@@ -27,6 +27,7 @@ from etcd_operator.resources.kinds import Kind
 from etcd_operator.runtime.events import Recorder
 from etcd_operator.runtime.metrics import Metrics
 from tests.builders import IDENTITY, START_CHECK, Stage, an_observation, cluster_json
+from tests.salts import seeded_salts
 from tests.simulation.controllers import collect_garbage
 from tests.simulation.kube_client import SimKube, Verb
 from tests.simulation.kubernetes import ApiServer
@@ -188,8 +189,9 @@ class World:
                 for old in deleted:
                     del self.bucket[old]
                 audit = Audit("", verified=self.server.now).to_json()
-                report = short_audit({"audit": audit, "kept": list(self.bucket), "deleted": deleted, "expired": []})
-                return [*done, ended(PRUNE, json.loads(report))]
+                result = {"audit": audit, "kept": list(self.bucket), "deleted": deleted, "expired": []}
+                with seeded_salts(name):
+                    return [*done, ended(PRUNE, json.loads(short_audit(result)))]
 
 
 def manifest(cluster: str, uid: str, name: str, at: datetime) -> Json:

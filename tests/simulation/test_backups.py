@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from etcd_operator.agent_api import name_set
 from etcd_operator.resources.kinds import Kind
 from tests.builders import IDENTITY
 from tests.simulation.backups import KEPT, World
@@ -134,6 +135,15 @@ def test_every_hour_still_gets_one_backup_after_the_loss_of(
         accident(other)
         require_good_end(other, number, proven)
         world.tick()
+
+
+def test_a_pruned_backup_that_the_set_of_names_hides_loses_its_object_after_the_next_backup(loop, monkeypatch):
+    with monkeypatch.context() as collisions:
+        collisions.setattr(name_set, "_hash", lambda _: 0)
+        world = advance(World.new(loop), TICKS - 30)
+    assert world.backups().keys() - world.bucket.keys() == {world.taken[0]}
+
+    require_all_backups(advance(world, 30))
 
 
 def test_an_outage_of_the_store_causes_at_most_one_additional_backup(
