@@ -15,7 +15,7 @@ metadata:
   namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -31,7 +31,7 @@ metadata:
   namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 automountServiceAccountToken: false
 ---
 # Source: etcd-operator/templates/crds.yaml
@@ -3210,7 +3210,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   - apiGroups: [etcd-operator.dev]
     resources: [etcdclusters, etcdrestores, etcdreverts, etcdusers]
@@ -3278,7 +3278,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator:admin"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
@@ -3292,7 +3292,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator:edit"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
@@ -3306,7 +3306,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator:view"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [etcd-operator.dev]
@@ -3320,7 +3320,7 @@ metadata:
   name: "etcd-operator-system:etcd-operator"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -3338,7 +3338,7 @@ metadata:
   namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -3357,7 +3357,7 @@ metadata:
   namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -3375,7 +3375,7 @@ metadata:
   namespace: "etcd-operator-system"
   labels:
     app.kubernetes.io/name: etcd-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   replicas: 2
   selector:
@@ -3387,7 +3387,7 @@ spec:
       labels:
         app.kubernetes.io/name: etcd-operator
         app.kubernetes.io/instance: "etcd-operator"
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
     spec:
       serviceAccountName: "etcd-operator"
       automountServiceAccountToken: true
@@ -3399,7 +3399,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "ghcr.io/etcd-operator/etcd-operator:0.3.0"
+          image: "ghcr.io/etcd-operator/etcd-operator:0.4.0"
           imagePullPolicy: IfNotPresent
           args:
             - run
@@ -3408,7 +3408,7 @@ spec:
             - --http-port=8080
             - --log-level=info
             - --log-format=json
-            - --start-check-image=ghcr.io/etcd-operator/etcd-operator:0.3.0
+            - --start-check-image=ghcr.io/etcd-operator/etcd-operator:0.4.0
             - --start-check-pull-policy=IfNotPresent
           env:
             - name: POD_NAME
