@@ -38,6 +38,7 @@ PRIVILEGES: dict[str, Any] = {
 def create(settings: Settings, node: Node) -> None:
     """Create and start a node. Its network must exist. Its disk is a volume, which is kept when it is powered off."""
     volume = engine.client().volumes.create(node.name, labels={LABEL: settings.name})
+    disks = engine.client().volumes.create(f"{settings.name}-disks", labels={LABEL: settings.name})
     programs = ["/opt/kubernetes", "/opt/folders", *(["/opt/etcd"] if node.control_plane else [])]
     container = DockerContainer(images.node(), name=node.name).with_command(["/bin/bash", f"{FILES}/start.sh"])
     container.with_envs(
@@ -55,6 +56,7 @@ def create(settings: Settings, node: Node) -> None:
     container.with_volume_mapping(settings.state / "inbox", "/inbox")
     container.with_volume_mapping(cache.folder("images"), "/images")
     container.with_volume_mapping(str(volume.name), "/var", "rw")
+    container.with_volume_mapping(str(disks.name), "/disks", "rw")  # the same on all nodes
     if node.control_plane:
         container.with_volume_mapping(images.etcd_programs(CONTROL_PLANE_ETCD), "/opt/etcd")
     for scratch in ("/run", "/tmp"):  # noqa: S108 - mount points in the node

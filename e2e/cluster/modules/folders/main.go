@@ -1,5 +1,6 @@
 // Provisions the volumes of the node that it runs on, as folders. They are like
-// those of local-path, which starts two Pods for each one.
+// those of local-path, which starts two Pods for each one. With the
+// parameter `movable`, the folder is on a disk that all nodes share.
 package main
 
 import (
@@ -13,6 +14,8 @@ import (
 const (
 	provisionerName = "etcd-operator.dev/folders"
 	volumesFolder   = "/var/lib/volumes"
+	disksFolder     = "/disks"
+	detachedPrefix  = "detached.etcd-operator.dev/"
 	volumesPath     = "/api/v1/persistentvolumes"
 	hostnameLabel   = "kubernetes.io/hostname"
 	provisionedBy   = "pv.kubernetes.io/provisioned-by"
@@ -73,12 +76,19 @@ func (p provisioner) provision(c claim) error {
 	if err != nil {
 		return err
 	}
-	var class struct{ ReclaimPolicy string }
+	var class struct {
+		ReclaimPolicy string
+		Parameters    struct{ Movable string }
+	}
 	if err := json.Unmarshal(answer, &class); err != nil {
 		return err
 	}
 	name := "pvc-" + c.Metadata.UID
-	path := filepath.Join(volumesFolder, name+"_"+c.Metadata.Name)
+	folder, nodes := volumesFolder, object{"key": hostnameLabel, "operator": "In", "values": []string{p.node}}
+	if class.Parameters.Movable == "true" {
+		folder, nodes = disksFolder, object{"key": detachedPrefix + name, "operator": "DoesNotExist"}
+	}
+	path := filepath.Join(folder, name+"_"+c.Metadata.Name)
 	if err := os.MkdirAll(path, 0o755); err != nil {
 		return err
 	}
@@ -86,7 +96,7 @@ func (p provisioner) provision(c claim) error {
 	if err := os.Chmod(path, 0o777); err != nil {
 		return err
 	}
-	thisNode := object{"matchExpressions": []object{{"key": hostnameLabel, "operator": "In", "values": []string{p.node}}}}
+	term := object{"matchExpressions": []object{nodes}}
 	body, err := json.Marshal(object{
 		"metadata": object{
 			"name":        name,
@@ -101,7 +111,7 @@ func (p provisioner) provision(c claim) error {
 				"namespace": c.Metadata.Namespace, "name": c.Metadata.Name, "uid": c.Metadata.UID,
 			},
 			"hostPath":                      object{"path": path},
-			"nodeAffinity":                  object{"required": object{"nodeSelectorTerms": []object{thisNode}}},
+			"nodeAffinity":                  object{"required": object{"nodeSelectorTerms": []object{term}}},
 			"persistentVolumeReclaimPolicy": class.ReclaimPolicy,
 			"storageClassName":              c.Spec.StorageClassName,
 		},
