@@ -71,8 +71,8 @@ class Cluster(Protocol):
     def set_network_policies(self, setting: Literal["enforced", "ignored"]) -> None:
         """Choose whether NetworkPolicies have an effect. A node that loses power ignores them again."""
 
-    def load_image(self, ref: str) -> None:
-        """Load the image `ref` of the local Docker engine into all nodes."""
+    def load_image(self, ref: str, image_id: str = "") -> None:
+        """Load the image `ref` of the local Docker engine, or the one with this ID, into all nodes as `ref`."""
 
     def have_etcd(self, *versions: str) -> None:
         """Make sure that Pods can use the images of these versions of etcd on all nodes."""

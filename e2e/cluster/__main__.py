@@ -58,10 +58,10 @@ def build(etcd: Etcd) -> None:
 def image(*, load: Annotated[bool, typer.Option(help="Also load it into the nodes.")] = False) -> None:
     """Build the operator's image and print its name."""
     engine.ensure()
-    ref = operator_image.build()
+    image_id = operator_image.build()
     if load:
-        LocalCluster().load_image(ref)
-    print(ref)
+        LocalCluster().load_image(operator_image.REF, image_id)
+    print(operator_image.REF)
 
 
 @app.command("load")

@@ -81,7 +81,7 @@ class ExistingCluster:
         """Raise ExistingClusterError."""
         _not_ours(f"choose that NetworkPolicies are {setting}")
 
-    def load_image(self, ref: str) -> None:
+    def load_image(self, ref: str, image_id: str = "") -> None:  # noqa: ARG002 - as in Cluster
         """Raise ExistingClusterError: its nodes pull from a registry."""
         _not_ours(f"load {ref} into its nodes; push it to a registry that they can pull from")
 

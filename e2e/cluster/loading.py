@@ -25,13 +25,14 @@ def import_missing(settings: Settings, wanted: Sequence[Image]) -> None:
     _in_parallel(import_on, settings.nodes)
 
 
-def load(settings: Settings, ref: str) -> None:
+def load(settings: Settings, ref: str, image_id: str = "") -> None:
     """Load the image `ref` of the local Docker engine into all running nodes, under the same name.
 
+    With `image_id`, the nodes get that image as `ref`, whichever image has the name in the engine.
     Raises LocalClusterError if the engine doesn't have the image, or no node is running.
     """
-    if not bases.has_image(ref):
-        raise LocalClusterError(f"the local Docker engine has no image {ref}")
+    if not bases.has_image(image_id or ref):
+        raise LocalClusterError(f"the local Docker engine has no image {image_id or ref}")
     targets = [node for node in settings.nodes if nodes.is_running(node)]
     if not targets:
         raise LocalClusterError(f"no node of {settings.name} is running: start the cluster with `make cluster`")
@@ -39,7 +40,7 @@ def load(settings: Settings, ref: str) -> None:
     name = f"{cache.digest(ref, str(os.getpid()))}.tar"
     with nodes.inbox(settings, name) as (file, path_on_node):
         with tempfile.NamedTemporaryFile(dir=cache.folder("tmp")) as saved:
-            for chunk in engine.client().images.get(ref).save(named=True):
+            for chunk in engine.client().images.get(image_id or ref).save():
                 saved.write(chunk)
             saved.flush()
             transfer.write_missing_layers(Path(saved.name), file, ref=ref, present=present)

@@ -155,10 +155,10 @@ class LocalCluster:
         else:
             network_policies.ignore(self.settings)
 
-    def load_image(self, ref: str) -> None:
-        """Load the image `ref` of the local Docker engine into all running nodes, under the same name."""
+    def load_image(self, ref: str, image_id: str = "") -> None:
+        """Load the image `ref` of the local Docker engine, or the one with this ID, into all running nodes as `ref`."""
         with progress.step(f"Loading {ref} into the nodes"):
-            loading.load(self.settings, ref)
+            loading.load(self.settings, ref, image_id)
 
     def have_etcd(self, *versions: str) -> None:
         """Load the images of these versions of etcd into all nodes. Build those that the cache doesn't have."""

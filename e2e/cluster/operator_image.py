@@ -30,8 +30,9 @@ def prepare() -> None:
 
 
 def build(ref: str = REF, *, checkout: Path = CHECKOUT) -> str:
-    """Build the operator's image from `checkout` in the local Docker engine, name it `ref`, and return `ref`.
+    """Build the operator's image from `checkout` in the local Docker engine, name it `ref`, and return its ID.
 
+    Use the ID afterwards, because another checkout may give the name to its own image at any time.
     Takes seconds if only the operator has changed. Raises LocalClusterError with the end of the output if it fails.
     """
     base = _base()
@@ -42,8 +43,7 @@ def build(ref: str = REF, *, checkout: Path = CHECKOUT) -> str:
         else:
             _fill_context(checkout, context)
         with progress.step(f"Building {ref}", usually=3):
-            _build(context, base, ref)
-    return ref
+            return _build(context, base, ref)
 
 
 def _fill_context(checkout: Path, context: Path) -> None:
@@ -67,14 +67,15 @@ def _fill_old_context(checkout: Path, context: Path) -> None:
         run_logged([*PIP, "wheel", "--no-deps", "--no-build-isolation", "--wheel-dir", into, checkout], log=log)
 
 
-def _build(context: Path, base: str, ref: str) -> None:
+def _build(context: Path, base: str, ref: str) -> str:
     arguments = {"BASE": base, "PIP_NO_INDEX": "1"}
     try:
-        engine.client().images.build(path=str(context), tag=ref, buildargs=arguments, rm=True, forcerm=True)
+        image, _ = engine.client().images.build(path=str(context), tag=ref, buildargs=arguments, rm=True, forcerm=True)
     except BuildError as error:
         lines = [str(entry["stream"]).rstrip() for entry in error.build_log if entry.get("stream", "").strip()]
         shown = "\n".join(f"    {line}" for line in lines[-15:])
         raise LocalClusterError(f"{ref} can't be built: {error.msg}\n{shown}") from error
+    return str(image.id)
 
 
 def _base() -> str:

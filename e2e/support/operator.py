@@ -13,7 +13,7 @@ from prometheus_client import Metric
 from prometheus_client.parser import text_string_to_metric_families
 
 from deploy.render import INSTALL, NAMESPACE, ROOT
-from e2e.cluster import Cluster, ExistingClusterError, engine, operator_image
+from e2e.cluster import Cluster, ExistingClusterError, operator_image
 from e2e.support.kube import Json, Kind, Kube, path
 from e2e.support.nodes import signal_container
 from e2e.support.waiting import DEADLINE, eventually
@@ -58,11 +58,11 @@ class Operator:
         The CustomResourceDefinitions change with it, as for a user who applies another install.yaml. EtcdClusters stay.
         Raises ExistingClusterError if the image can't be loaded into the nodes.
         """
-        operator_image.build(PREVIOUS_IMAGE, checkout=checkout)
-        self.cluster.load_image(PREVIOUS_IMAGE)
+        image_id = operator_image.build(PREVIOUS_IMAGE, checkout=checkout)
+        self.cluster.load_image(PREVIOUS_IMAGE, image_id)
         present = self.image(), self._image_id()
         try:
-            self._run(checkout, PREVIOUS_IMAGE, _id(PREVIOUS_IMAGE))
+            self._run(checkout, PREVIOUS_IMAGE, image_id)
             yield
         finally:
             self._run(ROOT, *present)
@@ -246,15 +246,10 @@ def _image(cluster: Cluster, *, loaded: str) -> tuple[str, str]:
     given = os.environ.get("OPERATOR_IMAGE")
     if given:
         return given, given
-    reference = operator_image.build()
-    image_id = _id(reference)
+    reference, image_id = operator_image.REF, operator_image.build()
     if image_id != loaded:
         try:
-            cluster.load_image(reference)
+            cluster.load_image(reference, image_id)
         except ExistingClusterError as error:
             raise ExistingClusterError(f"{error}; then set OPERATOR_IMAGE to its name") from error
     return reference, image_id
-
-
-def _id(reference: str) -> str:
-    return str(engine.client().images.get(reference).id)
