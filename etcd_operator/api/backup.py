@@ -34,6 +34,18 @@ class BackupPhase(StrEnum):
     FAILED = "Failed"
 
 
+class WaitReason(StrEnum):
+    """Why an EtcdBackup is Waiting."""
+
+    OTHER_BACKUP = "OtherBackup"
+    DEFRAGMENTATION = "Defragmentation"
+    BLOCKED = "Blocked"
+
+
+ROUTINE_WAITS = frozenset({WaitReason.OTHER_BACKUP, WaitReason.DEFRAGMENTATION})
+"""These waits end without a user."""
+
+
 class RestoreResult(StrEnum):
     """Whether a backup could be restored."""
 

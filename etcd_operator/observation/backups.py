@@ -29,7 +29,7 @@ class Backup:
     None without a result, and `untested` whether there should be one. `save_seconds`, `stored_bytes` and
     `restore_seconds` are rounded as in the status. `cluster_id` is etcd's, and empty if the status doesn't have it.
     `existing_path`, `agreeing`, `differing` and `check` are the status' `existingPath`, `comparison` and `storeCheck`.
-    `after_rollback` is the rollback that a user had accepted when the backup began.
+    `after_rollback` is the rollback that a user had accepted when the backup began. `reason` is why it is Waiting.
     """
 
     meta: Meta
@@ -54,6 +54,7 @@ class Backup:
     differing: tuple[str, ...] = ()
     check: StoreCheck | None = None
     after_rollback: str = ""
+    reason: str = ""
 
     @property
     def finished(self) -> bool:

@@ -95,6 +95,7 @@ def backup(body: Json) -> Backup:
         tested=result == RestoreResult.PASSED if result in {RestoreResult.PASSED, RestoreResult.FAILED} else None,
         untested=result == RestoreResult.UNTESTED,
         message=test.get("message") or status.get("message", ""),
+        reason=status.get("reason", ""),
         save_seconds=_seconds(status.get("duration", "")),
         stored_bytes=_bytes(status.get("storedSize", "")),
         restore_seconds=_seconds(test.get("duration", "")),

@@ -6,6 +6,7 @@ import re
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.backup import ROUTINE_WAITS
 from etcd_operator.api.conditions import Reason
 from etcd_operator.plan.facts.store_check import checks, last_check
 
@@ -45,14 +46,19 @@ def explained(backup: Backup) -> str:
 
 
 def blocked_backups(observed: Observation, backups: Sequence[Backup], *, missed: int) -> Iterator[tuple[Reason, str]]:
-    """Yield the backups that don't get on, except those that only wait for another one."""
+    """Yield the backups that make no progress, unless their wait is routine."""
     if not observed.cluster.spec.replicas:
         return
     for backup in sorted(backups, key=lambda each: each.created):
         ended = backup.finished or backup.meta.deleting or backup.check is not None
-        has_problem = backup.message and not backup.message.startswith("waits for ")
+        has_problem = backup.message and not _is_routine(backup)
         if has_problem and not ended and (missed or observed.at - backup.created >= BLOCKED_AFTER):
             yield Reason.BACKUP_BLOCKED, f"{backup.meta.name} is stuck: {explained(backup)}"
+
+
+def _is_routine(backup: Backup) -> bool:
+    """Return whether the wait ends without a user. Release 0.3 wrote no reason, and its CRD drops the field."""
+    return backup.reason in ROUTINE_WAITS if backup.reason else backup.message.startswith("waits for ")
 
 
 def restore_problems(observed: Observation, backups: Sequence[Backup]) -> Iterator[tuple[Reason, str]]:

@@ -82,6 +82,11 @@ spec:
                 phase:
                   description: Waiting, Saving, Testing, Complete or Failed.
                   type: string
+                reason:
+                  description: |-
+                    Why the backup is Waiting. OtherBackup and Defragmentation are routine, and end automatically. With
+                    Blocked, the message names the problem.
+                  type: string
                 message: {type: string, description: "What the backup is waiting for, or why it failed and what to do."}
                 path: {type: string, description: The backup's path in the store. Use this path in a restore.}
                 storeName: {type: string, description: The name of the EtcdBackupStore that contains the backup.}

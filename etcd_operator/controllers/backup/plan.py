@@ -8,7 +8,7 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from etcd_operator.agent_api.name_set import may_have
-from etcd_operator.api.backup import BackupPhase
+from etcd_operator.api.backup import BackupPhase, WaitReason
 from etcd_operator.api.conditions import ConditionType
 from etcd_operator.plan.holds import Emergency, Operation, forbidding, recorded_emergencies
 from etcd_operator.plan.model import Create, Delete
@@ -47,7 +47,8 @@ class BackupPlan:
     """The phase of a backup with a message for users, and the next steps.
 
     `has_result` is whether the Job finished with a backup. The backup is complete only when the Job is deleted,
-    because a Pod that an injected container keeps running would block the next backup.
+    because a Pod that an injected container keeps running would block the next backup. `reason` applies only while
+    the backup is Waiting.
     """
 
     phase: BackupPhase
@@ -55,6 +56,7 @@ class BackupPlan:
     steps: tuple[Step, ...] = ()
     has_result: bool = False
     requeue_after: float = REQUEUE_BACKUP
+    reason: WaitReason = WaitReason.BLOCKED
 
 
 def plan_backup(observed: BackupObservation, *, agent: OperatorImage) -> BackupPlan:
@@ -86,8 +88,10 @@ def _start(observed: BackupObservation, agent: OperatorImage) -> BackupPlan:
         return BackupPlan(BackupPhase.COMPLETE if "path" in observed.status else BackupPhase.FAILED, why)
     if cluster is None or cluster.spec.backup is None or observed.store is None:
         return BackupPlan(BackupPhase.WAITING, _missing(observed))
-    if why := next(_unready(observed, cluster), ""):
+    if why := next(_unready(cluster), ""):
         return BackupPlan(BackupPhase.WAITING, why)
+    if waiting := _routine_wait(observed, cluster):
+        return waiting
     body = _job(observed, agent)
     create = Create(Kind.JOB, body["metadata"]["name"], body, f"starting the backup {observed.backup.meta.name}")
     return BackupPlan(BackupPhase.SAVING, "", (create,))
@@ -117,8 +121,8 @@ def _missing(observed: BackupObservation) -> str:
     )
 
 
-def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
-    """Return what the backup is waiting for."""
+def _unready(cluster: Cluster) -> Iterator[str]:
+    """Yield why the cluster can't be backed up."""
     name = cluster.meta.name
     if cluster.meta.deleting:
         yield f"EtcdCluster {name} is being deleted"
@@ -126,9 +130,6 @@ def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
         yield f"EtcdCluster {name} is paused"
     if emergency := _emergency(cluster):
         yield f"EtcdCluster {name} can't be backed up now: {emergency.value}"
-    turn = cluster.record.maintenance.turn
-    if turn is not None and abs(observed.at - turn.since) < DEFRAGMENTS_WITHIN:
-        yield f"{turn.member} is being defragmented"
     if not cluster.record.accepts_clients:
         yield f"EtcdCluster {name} has not started yet"
     if not cluster.spec.replicas:
@@ -136,8 +137,18 @@ def _unready(observed: BackupObservation, cluster: Cluster) -> Iterator[str]:
     quorum = (each for each in cluster.status.get("conditions", ()) if each["type"] == ConditionType.HAS_QUORUM)
     if any(each["status"] == "False" for each in quorum):
         yield f"EtcdCluster {name} has no quorum"
+
+
+def _routine_wait(observed: BackupObservation, cluster: Cluster) -> BackupPlan | None:
+    """Return the plan that waits for a defragmentation or another backup; None if the backup can start."""
+    turn = cluster.record.maintenance.turn
+    if turn is not None and abs(observed.at - turn.since) < DEFRAGMENTS_WITHIN:
+        why = f"{turn.member} is being defragmented"
+        return BackupPlan(BackupPhase.WAITING, why, reason=WaitReason.DEFRAGMENTATION)
     if other := next(iter((*observed.running, *_ahead(observed))), ""):
-        yield f"waits for {other}: only one backup of a cluster runs at a time"
+        why = f"waits for {other}: only one backup of a cluster runs at a time"
+        return BackupPlan(BackupPhase.WAITING, why, reason=WaitReason.OTHER_BACKUP)
+    return None
 
 
 def _emergency(cluster: Cluster) -> Emergency | None:

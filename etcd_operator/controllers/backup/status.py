@@ -57,6 +57,7 @@ def build_backup_status(observed: BackupObservation, plan: BackupPlan, blocked: 
         status |= {"storeName": cluster.spec.backup.store_name, "clusterUID": cluster.meta.uid}
         status |= {"afterRollback": cluster.record.accepted_rollback} if observed.job is None else {}
     status |= {"phase": str(phase), "message": message}
+    status |= {"reason": str(plan.reason)} if phase is BackupPhase.WAITING else {}
     if observed.job is not None:
         status |= {
             "storeName": observed.job.store,

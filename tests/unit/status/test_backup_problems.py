@@ -7,10 +7,14 @@ import pytest
 
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.store_check import StoreCheck
+from etcd_operator.controllers.backup.status import build_backup_status
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
+from etcd_operator.observe import parse
+from etcd_operator.record.maintenance import Maintenance, Round, RoundCause, Turn
 from etcd_operator.status.backups import backup_health
-from tests.builders import MEMBERS, NOW, a_backup, a_meta
+from tests.builders import MEMBERS, NOW, a_backup, a_meta, with_record
+from tests.unit.controllers.backup.test_plan import SEEN, decide
 from tests.unit.status.test_backups import FAILED, GOOD, STABLE, hibernated, observed
 from tests.unit.status.write import status_of
 
@@ -50,11 +54,25 @@ def warnings(observation):
         ([replace(STUCK, created=NOW)], "BackedUp"),
         ([replace(STUCK, message="")], "BackedUp"),
         ([replace(STUCK, message="waits for other: only one backup of a cluster runs at a time")], "BackedUp"),
+        ([replace(STUCK, reason="OtherBackup")], "BackedUp"),
+        ([replace(STUCK, reason="Blocked", message="waits for a quota")], "BackupBlocked"),
     ],
 )
 def test_backups_are_healthy_only_if_a_restore_would_bring_them_back(backups, reason):
     health = backup_health(observed(GOOD, *backups))
     assert (health.reason, health.healthy) == (reason, reason == "BackedUp")
+
+
+@pytest.mark.parametrize(("has_quorum", "reason"), [("True", "BackedUp"), ("False", "BackupBlocked")])
+def test_waiting_for_a_defragmentation_is_routine_and_hides_no_problem(has_quorum, reason):
+    turn = Turn(MEMBERS[0], "uid", 2**31, STUCK.created)
+    running = Maintenance(round=Round(RoundCause.FRAGMENTED, STUCK.created, MEMBERS, turn))
+    cluster = with_record(observed(GOOD), maintenance=running).cluster
+    plan = decide(cluster=replace(cluster, status={"conditions": [{"type": "HasQuorum", "status": has_quorum}]}))
+    about = {"name": "next", "uid": "next", "resourceVersion": "1", "creationTimestamp": STUCK.created.isoformat()}
+    waiting = parse.backup({"metadata": about, "spec": {}, "status": build_backup_status(SEEN, plan, ())})
+    assert waiting.phase is BackupPhase.WAITING
+    assert backup_health(observed(GOOD, waiting)).reason == reason
 
 
 def test_only_backups_and_checks_in_the_current_store_count():
