@@ -306,7 +306,8 @@ class Plan:
     earlier if something changes. `under_way` is whether a disruption that needs no more steps hasn't ended yet.
     `auth` and `tls` are saved together with `record`; None keeps what is saved.
     A plan is `queued` if a defragmentation or a rotation waits for those of other clusters. It `awaits` other
-    clusters only if it waits for nothing else.
+    clusters only if it waits for nothing else. If the members and CAs of `record` are still `unobserved`, no blockers
+    are derived from it.
     """
 
     action: Action
@@ -321,6 +322,7 @@ class Plan:
     queued: bool = False
     tls: TLSStage | None = None
     next_step: NextStep | None = None
+    unobserved: bool = False
 
 
 def save(action: Action, message: str, record: MembershipRecord) -> Plan:

@@ -227,8 +227,8 @@ def _manage(state: ClusterState) -> Plan:
     for rule in ALONE:
         decision = rule(state)
         if decision is not None:
-            if rule is check_source and decision.record.bootstrapped:
-                return decision  # the members and the CAs of the new record have not been observed yet
+            if decision.unobserved:
+                return decision
             # What this plan solves is no longer reported.
             against = blockers(state.with_record(decision.record))
             return replace(decision, blocked=decision.blocked + against)

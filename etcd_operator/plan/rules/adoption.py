@@ -77,7 +77,8 @@ def check_source(state: ClusterState) -> Plan | None:
         adoption=Adoption(Phase.JOINING, old, tokens, key_digest="" if key is None else key_digest(key)),
     )
     message = f"the source has passed the checks: joining {', '.join(each.name for each in old)}"
-    return replace(save(Action.ADOPT, message, record), tls=first_stage(spec, _FIRST_PEER_STAGE[adopt.peer_tls]))
+    stage = first_stage(spec, _FIRST_PEER_STAGE[adopt.peer_tls])
+    return replace(save(Action.ADOPT, message, record), tls=stage, unobserved=True)
 
 
 def _order(name: str) -> tuple[int, str]:
