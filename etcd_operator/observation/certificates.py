@@ -157,6 +157,10 @@ class Authority:
             replaced.append(old.server or old.ca)
         return min((each.expires_at for each in replaced), default=None)
 
+    def expires_before(self, moment: datetime) -> bool:
+        """Return whether a current certificate, or one that the rotation replaces, expires before `moment`."""
+        return any(end < moment for end in (self.keys.expires_at, self.old_expires_at) if end)
+
 
 @dataclass(frozen=True, slots=True)
 class Handshakes:

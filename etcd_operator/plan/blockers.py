@@ -31,6 +31,7 @@ from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.facts.volumes import volume_mismatch
 from etcd_operator.plan.facts.window import window_blockers
 from etcd_operator.plan.model import Blocker
+from etcd_operator.resources.ca import cas_of
 from etcd_operator.resources.names import member_of
 from etcd_operator.resources.quantity import quantity, whole_number
 from etcd_operator.resources.trust import has_outdated_trust
@@ -95,9 +96,17 @@ def _of_cas(state: ClusterState) -> Iterator[Blocker]:
             "expire"
         )
         if name in state.cas.intact:
-            advice = "Set replicas to 0, renew or rotate the CA, and start the members again"
+            advice = _after_expiry(state, name)
         message = f"Secret {name}: {problem}. {advice}"
         yield Blocker("renew certificates", BlockReason.CA_UNUSABLE, message)
+
+
+def _after_expiry(state: ClusterState, name: str) -> str:
+    if name not in cas_of(state.identity, state.spec.tls).values():
+        return "No member uses this CA yet. To continue, renew or rotate the CA"
+    if state.spec.bootstrap.adopt is not None:  # the CRD rejects replicas: 0
+        return "First renew or rotate the CA, and then delete the Pods of all members"
+    return "Set replicas to 0, renew or rotate the CA, and start the members again"
 
 
 def _of_membership(state: ClusterState) -> Iterator[Blocker]:

@@ -133,7 +133,7 @@ def emergencies(state: ClusterState) -> Iterator[Emergency]:
         yield Emergency.RESTORE_PREPARING
     if any(ca.rotation for ca in state.cas.intact.values()):
         yield Emergency.ROTATION
-    if state.spec.tls_stage.is_changing:
+    if state.spec.tls_stage.is_changing and not state.cas.due(state.observed.at):
         yield Emergency.TLS_CHANGE
 
 

@@ -24,6 +24,9 @@ if TYPE_CHECKING:
 UNCONFIRMED_BEFORE_EXPIRY = timedelta(days=7)
 """So long before a CA expires, a rotation goes on without confirmation: it would soon lock out all clients."""
 
+DUE_BEFORE_EXPIRY = 2 * UNCONFIRMED_BEFORE_EXPIRY
+"""So long before a CA expires, its rotation stops waiting for a change of the TLS modes, which needs a valid CA."""
+
 SECRET_LAG = timedelta(minutes=5)
 """How long after a change of its Secret a Pod may still get the old one, including the skew of clocks."""
 
@@ -42,6 +45,10 @@ class Authorities:
     def usable(self) -> dict[str, Authority]:
         """The CAs that may sign."""
         return {name: ca for name, ca in self.intact.items() if name not in self.problems}
+
+    def due(self, now: datetime) -> set[str]:
+        """Return the Secrets of the CAs that have expired, or are about to."""
+        return {name for name, ca in self.intact.items() if ca.expires_before(now + DUE_BEFORE_EXPIRY)}
 
 
 def ca_names(observed: Observation) -> dict[str, str]:

@@ -38,7 +38,12 @@ def may_create_ca(state: ClusterState, name: str) -> bool:
 
 
 def may_rotate(state: ClusterState, name: str) -> bool:
-    """Return whether the CA's port has TLS and keeps it. Otherwise no handshake could end a rotation."""
+    """Return whether the CA's port has TLS and keeps it. Otherwise no handshake could end a rotation.
+
+    An expiring CA may always rotate, because its port can neither gain nor lose TLS without a valid CA.
+    """
+    if name in state.cas.due(state.observed.at):
+        return True
     return all(name in cas_of(state.identity, tls).values() for tls in (state.spec.tls, state.spec.requested_tls))
 
 

@@ -58,12 +58,12 @@ def moves(state: ClusterState) -> list[TLSStage | Obstacle]:
 def held_by(state: ClusterState) -> Emergency | None:
     """Return the emergency for which the stage stays.
 
-    If a late request has begun a rotation during a change, each would wait for the other, so the change goes on. It
-    also doesn't wait for a CA that no port uses yet.
+    A late request or an expiring CA may begin a rotation during a change, or for a port that has no TLS yet. That
+    rotation needs handshakes with the port, so the change continues.
     """
     in_force = cas_of(state.identity, state.spec.tls).values()
-    rotates = any(ca.rotation for name, ca in state.cas.intact.items() if name in in_force)
-    waits = rotates and not state.spec.tls_stage.is_changing
+    rotating = (name for name, ca in state.cas.intact.items() if ca.rotation)
+    waits = all(name in in_force for name in rotating) and not state.spec.tls_stage.is_changing
     return forbidding(
         (each for each in emergencies(state) if waits or each is not Emergency.ROTATION), Operation.CHANGE_TLS
     )

@@ -67,8 +67,7 @@ def _queued(state: ClusterState) -> Plan | None:
     """Return the plan that waits for other clusters before a rotation starts or enters its next stage, if it must."""
     if (why := queue_reason(state)) is None:
         return None
-    ends = (end for ca in state.cas.intact.values() for end in (ca.keys.expires_at, ca.old_expires_at) if end)
-    is_urgent = any(end - state.observed.at < URGENT_BEFORE for end in ends)
+    is_urgent = any(ca.expires_before(state.observed.at + URGENT_BEFORE) for ca in state.cas.intact.values())
     return None if is_urgent else wait_in_queue(state, f"the rotation is waiting: {why}")
 
 
