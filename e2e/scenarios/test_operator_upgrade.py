@@ -7,6 +7,7 @@ import pytest
 
 from deploy.render import NAMESPACE, definitions
 from e2e.support.admission import Policy
+from e2e.support.adoptions import awaits, finish, follow_advice
 from e2e.support.backups import back_up
 from e2e.support.clusters import EtcdCluster
 from e2e.support.guarantees import quorum_always_runs, wait_for_writes, writing
@@ -14,10 +15,11 @@ from e2e.support.invariants import has_exactly
 from e2e.support.kube import Kind
 from e2e.support.maintenance import MI, compact_all, defragmented, fill, last_round, request_defragmentation
 from e2e.support.operator import PREVIOUS_IMAGE
-from e2e.support.releases import FORMAT_1, RELEASES
+from e2e.support.releases import FORMAT_1, RELEASES, having
 from e2e.support.restores import EtcdRestore, destroy_volumes
 from e2e.support.rotation import awaits_confirmation, complete_rotation, request_rotation
 from e2e.support.service import service
+from e2e.support.sources import NAME, Source
 from e2e.support.store import Store
 from e2e.support.users import EtcdUser
 from e2e.support.waiting import eventually
@@ -26,8 +28,13 @@ from e2e.support.writer import Writer
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
 
-WITH_LONG_WORK = [each for each in RELEASES if "EtcdRestore/v1alpha1" in each.read("interface.json")["schemas"]]
+WITH_LONG_WORK = [
+    each for each in having("interface.json") if "EtcdRestore/v1alpha1" in each.read("interface.json")["schemas"]
+]
 """The releases that restore in place, rotate CAs and defragment."""
+
+WITH_ADOPTION = having("stream")
+"""The releases that adopt a running etcd and change TLS modes. Both came with the change stream."""
 
 KEYS = [f"order-{number}" for number in range(10)]
 
@@ -139,11 +146,70 @@ def test_restores_a_rotation_and_a_defragmentation_continue_after_the_upgrade(op
                 work.enter_context(_in_a_defragmentation(defragmenting.becomes_healthy()))
                 before = [_running_members(cluster) for cluster in clusters]
                 assert _leading_image(operator) == PREVIOUS_IMAGE
-            assert _leading_image(operator) != PREVIOUS_IMAGE
-            for cluster in clusters:
-                cluster.change(recovery={"replaceAfter": "7m"})
-                eventually(lambda cluster=cluster: _is_reconciled(cluster))
+            _takes_over(operator, clusters)
             assert [_running_members(cluster) for cluster in clusters] == before
+
+
+@pytest.mark.serial
+@pytest.mark.parametrize("release", WITH_ADOPTION, ids=str)
+def test_an_adoption_and_a_tls_change_continue_after_the_upgrade(operator, release, checkout, namespaces):
+    version = release.manifest()["spec"]["version"]
+    operator.cluster.have_etcd(version)
+    with namespaces.new("adopting") as first, namespaces.new("encrypting") as second, ExitStack() as work:
+        with operator.replaced_by(checkout):
+            encrypting = EtcdCluster(operator.kube, second)
+            encrypting.apply(version=version, tls={"client": "Disabled", "peer": "Disabled"})
+            adopting = work.enter_context(_in_an_adoption(Source(operator.kube, first).start()))
+            work.enter_context(_in_a_tls_change(encrypting.becomes_healthy()))
+            before = _running(adopting), _running(encrypting)
+            assert _leading_image(operator) == PREVIOUS_IMAGE
+        _takes_over(operator, [adopting, encrypting])
+        assert (_running(adopting), _running(encrypting)) == before
+
+
+def _takes_over(operator, clusters):
+    """Wait until the new operator has reconciled each cluster."""
+    assert _leading_image(operator) != PREVIOUS_IMAGE
+    for cluster in clusters:
+        cluster.change(recovery={"replaceAfter": "7m"})
+        eventually(lambda cluster=cluster: _is_reconciled(cluster))
+
+
+@contextmanager
+def _in_an_adoption(source):
+    """During the block, etcd has the old members and the operator's. Then the old ones leave. Yield the cluster."""
+    with Writer({NAME: source.service()}, interval=0.1) as writer:
+        cluster = source.apply(source.manifest())
+        follow_advice(cluster, "Consent")
+        awaits(cluster, "Finish")
+        cluster_id, joined = cluster.status()["clusterID"], _running(cluster)
+        yield cluster
+        source.move_applications(cluster)
+        finish(cluster)
+        wait_for_writes(writer)
+    assert cluster.status()["clusterID"] == cluster_id
+    with cluster.etcd() as etcd:
+        assert {each.name for each in etcd.member_list().members} == joined.keys()
+        assert etcd.missing(writer.acknowledged) == []
+
+
+@contextmanager
+def _in_a_tls_change(cluster):
+    """During the block, only some members have restarted to accept TLS. Then all of them use it."""
+
+    def has_arrived():
+        saved = cluster.status()["tls"]
+        assert (saved.get("peer"), saved.get("announced")) == ("Mutual", "Mutual")
+
+    members, tls = cluster.identities(), {"client": "Mutual", "peer": "Mutual", "allowPlaintext": True}
+    with writing(cluster, service(cluster)):
+        with _before_the_last_restart(cluster, lambda: cluster.change(tls=tls)):
+            yield
+        eventually(has_arrived)
+        assert cluster.becomes_healthy().identities() == members
+    assert cluster.status()["endpoints"].startswith("https://")
+    with cluster.etcd() as etcd:
+        assert all(url.startswith("https://") for each in etcd.member_list().members for url in each.peer_urls)
 
 
 @contextmanager

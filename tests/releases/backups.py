@@ -42,13 +42,22 @@ class Agent:
     location: Location
     folder: Path
 
+    @property
+    def environment(self):
+        """The environment of its processes."""
+        return importing(self.checkout) | CREDENTIALS
+
+    def command(self, *arguments):
+        """Return a command line with the options for the store."""
+        store = [f"--store={self.location}", f"--s3-endpoint={self.location.endpoint_url}", "--output=json"]
+        return [sys.executable, "-m", "etcd_backup", *arguments, *store]
+
     def run(self, *arguments, exit_code=0):
         """Run a command, check its exit code, and return its JSON."""
-        store = [f"--store={self.location}", f"--s3-endpoint={self.location.endpoint_url}", "--output=json"]
         done = subprocess.run(
-            [sys.executable, "-m", "etcd_backup", *arguments, *store],
+            self.command(*arguments),
             cwd=self.folder,
-            env=importing(self.checkout) | CREDENTIALS,
+            env=self.environment,
             capture_output=True,
             text=True,
             check=False,

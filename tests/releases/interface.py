@@ -19,6 +19,7 @@ POD_COMMANDS = ("etcd_operator.startcheck", "etcd_operator.startcheck.publish")
 _SOURCES = (".", "backup", "plugin")
 _WITH_WORDS = (
     *(f"etcd_operator.api.{name}" for name in ("conditions", "backup", "certificates", "restore", "user")),
+    *(f"etcd_operator.api.{name}" for name in ("adoption", "revert")),
     "kubectl_etcd.prediction",
 )
 _MONITORING = Path("deploy/monitoring")

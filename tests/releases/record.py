@@ -9,7 +9,7 @@ from e2e.support.apiserver import ApiServer
 from e2e.support.releases import Release
 from etcd_backup.store.location import Location
 from etcd_backup.store.s3 import Store
-from tests.releases import backups, interface, manifests, plugin
+from tests.releases import backups, interface, manifests, plugin, streams
 
 
 def record(release, work):
@@ -33,13 +33,18 @@ def _record_backups(release, checkout, work):
         saved = agent.save()
         _download(Store(agent.location), release.folder / "store")
         used = agent.use()
+        if (checkout / "backup/etcd_backup/streamer").exists():
+            (work / "stream").mkdir()
+            agent = backups.Agent(checkout, Location(server.bucket, "streamed", server.url), work / "stream")
+            release.write("stream.json", streams.make(agent))
+            _download(Store(agent.location), release.folder / "stream")
     described = {name: used[name] for name in ("describe", "describe encrypted")}
     release.write("reports.json", {"fields": backups.fields(saved | used), "described": described})
 
 
 def _download(store, folder):
     shutil.rmtree(folder, ignore_errors=True)
-    for found in store.list().objects:
+    for found in store.scan("shop"):
         file = folder / found.key
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(store.get(found.key))
