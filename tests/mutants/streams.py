@@ -27,7 +27,8 @@ ALL = (
         ("the latest write isn't one before a gap", " and view.windows[-1].run == view.runs[-1] else", " else"),
         ("a revision that was caught up has no time", "elif entry.live and marked", "elif marked"),
         ("a revision of two timelines is refused", "if len(fitting) > 1 or (", "if False and ("),
-        ("a discarded revision is refused", "(fitting and _may_be_reused(", "(False and _may_be_reused("),
+        ("a discarded revision is refused", "(fitting and may_be_reused(", "(False and may_be_reused("),
+        ("a time of two UIDs is refused", "in fitting})) > 1", "in fitting})) > 9"),
         (
             "the latest write is not before a backup",
             "if window and (self.chosen.snapshot",

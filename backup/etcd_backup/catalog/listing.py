@@ -97,7 +97,7 @@ def read_catalog(store: Store, path: str = "") -> tuple[tuple[Backup, ...], List
     return tuple(sorted(backups, key=_age)), listing
 
 
-def find(store: Store, path: str) -> tuple[Backup, tuple[Backup, ...]]:
+def find(store: Store, path: str, *, any_uid: bool = False) -> tuple[Backup, tuple[Backup, ...]]:
     """The backup that `path` means (see `choose`), and all below that path.
 
     Raises DamagedError, not NotFoundError, if there are only snapshots without a manifest or files of other tools: the
@@ -110,7 +110,7 @@ def find(store: Store, path: str) -> tuple[Backup, tuple[Backup, ...]]:
         raise DamagedError(f"{path} has files, but no backup: name one file if it is the snapshot of another tool")
     if not backups and (cluster := _cluster_with_others(store, path)):
         raise RefusedError(f"there is no backup at {path}, but {cluster} has others: name one of them")
-    return choose(backups, path), backups
+    return choose(backups, path, any_uid=any_uid), backups
 
 
 def _cluster_with_others(store: Store, path: str) -> str | None:
@@ -125,12 +125,13 @@ def _cluster_with_others(store: Store, path: str) -> str | None:
     return None
 
 
-def choose(backups: Sequence[Backup], path: str) -> Backup:
+def choose(backups: Sequence[Backup], path: str, *, any_uid: bool = False) -> Backup:
     """The backup that `path` means: that very one, or the newest one of the cluster that no restore has replaced.
 
     Raises NotFoundError if there is none, DamagedError if none can be restored, and RefusedError if it fits several
     clusters, or one that started over with other data: then the newest backup may not be the one that is wanted.
     Raises StoreError if the store doesn't return the manifest of a backup that may be the right one.
+    With `any_uid`, clusters of one name may be unrelated, because a time or a revision will choose between them.
     """
     for backup in backups:
         if str(backup.path) == path:
@@ -146,12 +147,12 @@ def choose(backups: Sequence[Backup], path: str) -> Backup:
         others = "" if len(current) == len(backups) else ", except those of a replaced cluster: name one by its path"
         raise DamagedError(f"{path}: none of its {len(backups)} backups can be restored{others}")
     newest = good[0]
-    if unrelated_uids(newest.path.uid, backups):
+    if not any_uid and unrelated_uids(newest.path.uid, backups):
         raise RefusedError(
             f"{path} has backups of several clusters of that name, and the newest doesn't continue all others: "
             f"name one of {_names(backups, uid=True)}"
         )
-    if concurrent_uids(newest.path.uid, backups):
+    if not any_uid and concurrent_uids(newest.path.uid, backups):
         raise RefusedError(
             f"{path} has backups of several clusters of that name that ran at the same time: name one of "
             f"{_names(backups, uid=True)}"

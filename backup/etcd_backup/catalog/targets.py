@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from etcd_backup.catalog.overlaps import View, is_handover, may_be_reused
 from etcd_backup.catalog.revisions import Mark, Revision, read_entries
 from etcd_backup.catalog.streams import (
     began,
@@ -94,17 +95,6 @@ class Resolved:
         }
 
 
-@dataclass(frozen=True, slots=True)
-class _View:
-    """A timeline, or its part from some base on."""
-
-    timeline: Timeline
-    segments: list[Segment]
-    runs: list[Run]
-    windows: list[Window]
-    arriving: bool
-
-
 def resolve(
     store: Store,
     backups: Sequence[Backup],
@@ -166,38 +156,53 @@ class _Search:
             return found
         raise self._unreachable(views)
 
-    def _view(self, path: StreamPath, timeline: Timeline, *, whole: bool) -> _View:
+    def _view(self, path: StreamPath, timeline: Timeline, *, whole: bool) -> View:
         bases = (each.manifest for each in self.backups if each.manifest and self.wanted.may_follow(each.manifest))
         starts = [each.link.revision for each in bases if each.link and each.link.timeline == timeline.id]
         segments = list(scan_segments(self.store, path, timeline.id, 0 if whole else max(starts, default=0)))
         runs = runs_of(each.name for each in segments)
         arriving = is_arriving(last_of(segments), self.store.list(path.key(TIMELINES)).time)
-        return _View(timeline, segments, runs, windows_of(timeline.id, runs, self.backups), arriving)
+        return View(path, timeline, segments, runs, windows_of(timeline.id, runs, self.backups), arriving)
 
-    def _is_on_its_way(self, view: _View) -> bool:
+    def _is_on_its_way(self, view: View) -> bool:
         if not view.arriving or not view.windows or view.windows[-1].run != view.runs[-1]:
             return False
         if self.wanted.time is not None:
             return view.runs[-1].protected < self.wanted.time <= time.time_ns() + _SLACK
         return self.wanted.revision is not None and self.wanted.revision > view.runs[-1].last
 
-    def _find(self, views: Sequence[_View]) -> Resolved | None:
+    def _find(self, views: Sequence[View]) -> Resolved | None:
         windows = [(view, window) for view in reversed(views) for window in reversed(view.windows)]
-        if (moment := self.wanted.time) is not None:
-            for view, window in windows:
-                if window.run.opened <= moment <= window.run.protected:
-                    return self._reached(view, window, self._revision_at(view, window, moment), moment)
-            return None
-        if (revision := self.wanted.revision) is not None:
-            fitting = [each for each in windows if each[1].first_revision <= revision <= each[1].run.last]
-            if len(fitting) > 1 or (fitting and _may_be_reused(revision, fitting[0][0], views)):
-                choices = tuple(_reachable(each, revision, each.run.end) for _, each in fitting[:_MOST_NEAREST])
-                cause = f"revision {revision} may exist on several timelines: give the path of a base backup"
-                raise UnreachableError(cause, choices)
-            return self._reached(*fitting[0], revision, 0) if fitting else None
+        if self.wanted.time is not None:
+            return self._at_time(windows, self.wanted.time)
+        if self.wanted.revision is not None:
+            return self._at_revision(views, windows, self.wanted.revision)
         return self._latest(views[-1])
 
-    def _latest(self, view: _View) -> Resolved | None:
+    def _at_time(self, windows: Sequence[tuple[View, Window]], moment: int) -> Resolved | None:
+        fitting = [each for each in windows if each[1].run.opened <= moment <= each[1].run.protected]
+        if len(paths := sorted({str(view.path) for view, _ in fitting})) > 1:
+            raise UnreachableError(
+                f"several clusters of that name ran at {self.wanted}: give one of the paths {', '.join(paths)}"
+            )
+        return self._reached(*fitting[0], self._revision_at(*fitting[0], moment), moment) if fitting else None
+
+    def _at_revision(
+        self, views: Sequence[View], windows: Sequence[tuple[View, Window]], revision: int
+    ) -> Resolved | None:
+        fitting = [each for each in windows if each[1].first_revision <= revision <= each[1].run.last]
+        fitting[1:] = [
+            each
+            for each in fitting[1:]
+            if not is_handover(self.store, each[0], fitting[0][0], revision, self.identities)
+        ]
+        if len(fitting) > 1 or (fitting and may_be_reused(revision, fitting[0][0], views, self.backups)):
+            choices = tuple(_reachable(each, revision, each.run.end) for _, each in fitting[:_MOST_NEAREST])
+            cause = f"revision {revision} may exist on several timelines: give the path of a base backup"
+            raise UnreachableError(cause, choices)
+        return self._reached(*fitting[0], revision, 0) if fitting else None
+
+    def _latest(self, view: View) -> Resolved | None:
         window = view.windows[-1] if view.windows and view.windows[-1].run == view.runs[-1] else None
         if not (window and self.chosen in window.bases):
             if is_superseded(view.timeline, view.segments, self.chosen):
@@ -210,7 +215,7 @@ class _Search:
                 )
         return self._reached(view, window, window.run.last, window.run.end) if window else None
 
-    def _reached(self, view: _View, window: Window, revision: int, moment: int) -> Resolved | None:
+    def _reached(self, view: View, window: Window, revision: int, moment: int) -> Resolved | None:
         if not (bases := [each for each in window.bases if each.snapshot.revision <= revision]):
             return None
         base = next(filter(self.wanted.may_follow, reversed(bases)), bases[0])  # its users are from before the target
@@ -229,7 +234,7 @@ class _Search:
         entries = read_entries(self.store, [segment], self.identities, after=segment.name.first - 1)
         return max((each.time for each in entries if isinstance(each, Revision) and each.number == revision), default=0)
 
-    def _revision_at(self, view: _View, window: Window, moment: int) -> int:
+    def _revision_at(self, view: View, window: Window, moment: int) -> int:
         """Return the last revision that the streamer had received by then, if it was watching."""
         own = [each for each in view.segments if window.run.has(each.name.last)]
         earlier = (each for each in own if each.name.opened <= moment - _SLACK)
@@ -257,7 +262,7 @@ class _Search:
             ),
         )
 
-    def _unreachable(self, views: Sequence[_View]) -> UnreachableError:
+    def _unreachable(self, views: Sequence[View]) -> UnreachableError:
         windows = [window for view in views for window in view.windows]
         ends = [(each.run.end, each.run.last, each) for each in windows]
         starts = [(each.first_time, each.first_revision, each) for each in windows]
@@ -282,15 +287,6 @@ class _Search:
             why = "the change stream has no base backup before it"
         nearest = tuple(_reachable(window, revision, moment) for moment, revision, window in (*before, *after))
         return UnreachableError(f"{self.wanted} can't be restored: {why}", nearest or (_snapshot(self.chosen),))
-
-
-def _may_be_reused(revision: int, view: _View, views: Sequence[_View]) -> bool:
-    """Return whether a later timeline may have other data at a revision.
-
-    A rollback keeps the cluster ID, and the streamer may have missed the first writes after it.
-    """
-    later = (each for each in views[views.index(view) + 1 :] if each.runs and revision <= each.runs[-1].last)
-    return any(it.runs[0].start <= revision or it.timeline.cluster_id == view.timeline.cluster_id for it in later)
 
 
 def _resumption(entries: Iterable[object], run: Run) -> tuple[int, int]:

@@ -40,8 +40,10 @@ def chosen_backup(console: Console, store: Store, path: str) -> Backup:
     return _chosen_of_all(console, store, path)[0]
 
 
-def _chosen_of_all(console: Console, store: Store, path: str) -> tuple[Backup, tuple[Backup, ...]]:
-    chosen, backups = find(store, _key(path))
+def _chosen_of_all(
+    console: Console, store: Store, path: str, *, any_uid: bool = False
+) -> tuple[Backup, tuple[Backup, ...]]:
+    chosen, backups = find(store, _key(path), any_uid=any_uid)
     for other in not_replaced(backups):
         if other.manifest is None and other is not chosen:
             console.note(f"Warning: {other.problem}")
@@ -57,7 +59,7 @@ def resolved(
 
     With it comes the way from that backup to the target, or None if no change stream is applied.
     """
-    found, backups = _backup_or_file(console, store, path)
+    found, backups = _backup_or_file(console, store, path, any_uid=wanted not in (None, LATEST))
     if not isinstance(found, Backup):
         if wanted is not None and wanted.revision != found.to_json()["manifest"]["snapshot"]["revision"]:
             raise UnreachableError(f"{wanted} can't be restored: {path} is a snapshot file, which has no change stream")
@@ -75,9 +77,11 @@ def resolved(
     return next(each for each in backups if each.path == target.base.path), target
 
 
-def _backup_or_file(console: Console, store: Store, path: str) -> tuple[Backup | SnapshotFile, tuple[Backup, ...]]:
+def _backup_or_file(
+    console: Console, store: Store, path: str, *, any_uid: bool
+) -> tuple[Backup | SnapshotFile, tuple[Backup, ...]]:
     try:
-        return _chosen_of_all(console, store, path)
+        return _chosen_of_all(console, store, path, any_uid=any_uid)
     except (NotFoundError, RefusedError) as error:  # a file may lie next to the backups of a cluster
         from etcd_backup.commands.snapshot_file import SnapshotFile
 

@@ -34,6 +34,7 @@ class Stream:
 
     def __init__(self, window=3600):
         self.store, self.last, self.window, self.timeline = MemoryStore(), 1, window, None
+        self.path, self.cluster_id, self.replaces = PATH, "c1", ()
         self.begin()
 
     @property
@@ -48,10 +49,26 @@ class Stream:
     def begin(self, last=1):
         """Begin a timeline."""
         number, parent = (self.timeline.number + 1, self.timeline.id) if self.timeline else (1, None)
-        self.timeline = Timeline(f"{100 - number:016}", number, parent, self.store.now, "c1", "", "salt", self.window)
-        self.store.put(PATH.key(self.timeline.file), self.timeline.encode())
+        self.timeline = Timeline(
+            f"{self.path.uid}{100 - number:014}",
+            number,
+            parent,
+            self.store.now,
+            self.cluster_id,
+            "",
+            "salt",
+            self.window,
+        )
+        self.store.put(self.path.key(self.timeline.file), self.timeline.encode())
         self.last = last
         self.write(0)
+
+    def recreate(self, last, *, cluster_id="c1", replaces=("a1",)):
+        """Continue a minute later under the UID b2."""
+        self.path, self.cluster_id, self.replaces = StreamPath(PATH.cluster, "b2"), cluster_id, replaces
+        self.timeline = None
+        self.wait(60)
+        self.begin(last)
 
     def write(self, count, *, kind=segment.LIVE, value=b"value"):
         """Add a segment with a revision and a mark in each second. Return its key."""
@@ -68,13 +85,16 @@ class Stream:
         random, size = f"{len(self.store.objects):08x}", sum(map(len, frames))
         name = Name(last, first, opened, at(self.seconds), size, segment.NO_DIGEST, random, True, bool(recipients))  # noqa: FBT003
         key = f"{self.timeline.id}/{name}"
-        self.store.put(PATH.key(key), segment.pack(key, frames, recipients))
-        return PATH.key(key)
+        self.store.put(self.path.key(key), segment.pack(key, frames, recipients))
+        return self.path.key(key)
 
     def save(self, name, *, linked=True, ahead=0):
         """Add a backup. Return its path."""
         link = Link(self.timeline.id, self.last, "1/disabled") if linked else None
-        saved = replace(manifest(name, revision=self.last + ahead, link=link), created=self.store.now, seconds=0)
+        saved = manifest(name, uid=self.path.uid, revision=self.last + ahead, link=link, replaces=self.replaces)
+        saved = replace(
+            saved, created=self.store.now, seconds=0, source=replace(saved.source, cluster_id=self.cluster_id)
+        )
         self.store.put(saved.path.key("manifest.json"), encode(saved))
         self.store.put(saved.path.key(saved.data.file), bytes(saved.data.size))
         return str(saved.path)
@@ -82,7 +102,7 @@ class Stream:
     @property
     def segments(self):
         """Those of the newest timeline."""
-        return list(scan_segments(self.store, PATH, self.timeline.id))
+        return list(scan_segments(self.store, self.path, self.timeline.id))
 
     @property
     def backups(self):

@@ -12,7 +12,7 @@ from tests.unit.backup.streams import Stream, at, put, response
 
 
 def target(store, wanted=None, path="shop/orders"):
-    chosen, backups = find(store, path)
+    chosen, backups = find(store, path, any_uid=wanted not in (None, LATEST))
     found = resolve(store, backups, chosen.manifest, wanted, (), exact=str(chosen.path) == path)
     return found and (found.base.path.name, found.revision)
 
@@ -173,6 +173,43 @@ def test_a_revision_that_a_rollback_has_discarded_needs_its_base(stream, start):
     stream.save("new")
     assert "several timelines" in refusal(stream.store, Wanted(revision=14))[0]
     assert target(stream.store, Wanted(revision=14), path="shop/orders/a1/second") == ("second", 14)
+
+
+@pytest.mark.parametrize(
+    "how",
+    [{"last": 16}, {"last": 20}, {"last": 10**9, "cluster_id": "c2"}, {"last": 1, "cluster_id": "c2", "replaces": ()}],
+    ids=["recovered", "recovered later", "restored", "empty"],
+)
+def test_the_moments_of_an_earlier_uid_are_reached(stream, how):
+    stream.recreate(**how)
+    stream.save("new")
+    stream.write(2)
+    assert target(stream.store, Wanted(revision=14)) == target(stream.store, Wanted(time=at(13))) == ("second", 14)
+    assert target(stream.store, Wanted(revision=stream.last)) == ("new", stream.last)
+
+
+@pytest.mark.parametrize("linked", [True, False])
+@pytest.mark.parametrize(
+    "how",
+    [{"last": 14}, {"last": 15}, {"last": 20, "cluster_id": "c2", "replaces": ()}],
+    ids=["rolled back", "rolled back and written", "empty and written"],
+)
+def test_a_revision_that_a_later_uid_has_used_again_needs_a_path(stream, how, linked):
+    stream.recreate(**how)
+    stream.save("new", linked=linked)
+    if not linked:
+        stream.store.delete(stream.path.key(stream.timeline.file))
+    assert "from shop/orders/a1/second" in refusal(stream.store, Wanted(revision=14))[0]
+    assert target(stream.store, Wanted(revision=14), path="shop/orders/a1") == ("second", 14)
+    assert target(stream.store, Wanted(time=at(13))) == ("second", 14)
+
+
+def test_a_time_at_which_two_uids_ran_needs_a_path(stream):
+    stream.wait(-64)
+    stream.recreate(100, cluster_id="c2")
+    stream.save("new")
+    stream.write(5)
+    assert "shop/orders/a1, shop/orders/b2" in refusal(stream.store, Wanted(time=at(13)))[0]
 
 
 def test_a_backups_own_revision_needs_no_stream():
