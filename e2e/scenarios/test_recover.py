@@ -8,6 +8,7 @@ from e2e.support.backups import back_up
 from e2e.support.clusters import EtcdCluster
 from e2e.support.guarantees import wait_for_writes, writing
 from e2e.support.kube import Kind
+from e2e.support.maintenance import compact_all
 from e2e.support.plugin import Plugin
 from e2e.support.service import service
 from e2e.support.store import Store
@@ -81,6 +82,16 @@ def test_members_that_run_with_a_quorum_keep_serving(orders):
     assert writer.failures == ()
     back_up(orders, "after")
     orders.becomes("BackupHealthy", "True")
+    _reverts_to_a_backup_of_the_earlier_uid(orders)
+
+
+def _reverts_to_a_backup_of_the_earlier_uid(orders):
+    with orders.etcd() as etcd:
+        mistake = etcd.put("order", "a mistake")
+        compact_all(orders)
+        flags = ("--key=order", "--from-backup=before", f"--until-revision={mistake}", "--yes")
+        assert "/before" in _plugin(orders).text("revert", "orders", *flags)
+        assert etcd.get("order") == "kept"
 
 
 def test_restored_objects_without_pods_are_restored_from_the_volumes(orders):

@@ -15,6 +15,9 @@ from etcd_operator.agent_api.fields import field_at
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
+UID_VARIABLE = "ETCD_BACKUP_UID"
+"""Gives the agent the cluster's UID. The plugin may run the agent of an older operator, which would reject a flag."""
+
 ETCD = "etcd's history"
 """The name of the source that needs no store."""
 

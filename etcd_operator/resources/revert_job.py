@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.revert import UID_VARIABLE
 from etcd_operator.api import GROUP
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.resources.agent import agent_container, agent_pod, store_volumes, work_volume
@@ -134,6 +135,7 @@ def pod_template(
     container = agent_container(
         CONTAINER, [*arguments, *options], store, agent, resources=_resources(cluster), mounts=mounts
     )
+    container["env"].append({"name": UID_VARIABLE, "value": identity.uid})
     return {
         "metadata": about_pod(cluster.spec, agent_labels(identity) | _LABELS | labels),
         "spec": {

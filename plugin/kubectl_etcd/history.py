@@ -117,6 +117,8 @@ def show(
 def _say_what_is_missing(found: Json, restored_at: int) -> None:
     if found["omitted"]:
         say(Styled(f"{count(found['omitted'], 'earlier change')} not shown: raise --limit.", DIM))
+    for warning in found.get("warnings", ()):
+        warn(warning)
     for first, last in found["gaps"]:
         warn(f"the revisions {first} to {last} are unknown: the change stream has a gap, and etcd has compacted them")
     if found["after"] > found["oldestRevision"]:

@@ -55,15 +55,33 @@ def check_cluster(health: Health) -> None:
         raise PluginError(f"{why}.\nNothing was changed. `kubectl etcd why {health.name}` says what to do")
 
 
-def of_backup(kube: Kube, health: Health, wanted: str | None) -> int:
-    """Return the revision of an EtcdBackup of the cluster's current history, by default of the newest."""
-    usable = backups.usable(health.cluster, backups.read(kube, health.cluster))
+def of_backup(kube: Kube, health: Health, wanted: str | None) -> int | str:
+    """Return the revision of an EtcdBackup of the cluster's current history, by default of the newest.
+
+    For a backup from before the cluster got its UID, return the name. Only the agent can check its history.
+    """
+    known = backups.read(kube, health.cluster)
+    usable = (each for each in backups.usable(health.cluster, known) if backups.is_own(health.cluster, each))
     good = {name_of(each): each for each in usable if backups.is_current(health.cluster, each)}
+    if not (wanted in good if wanted else good) and (earlier := _earlier_backup(health, known, wanted)):
+        return earlier
     if not good:
         raise PluginError(f"{health.name} has no complete backup since it was created, restored or rolled back")
     if wanted is not None and wanted not in good:
         raise PluginError(f'{health.name} has no usable EtcdBackup "{wanted}".{nearest(wanted, good)}')
     return max(int(each["status"]["revision"]) for name, each in good.items() if wanted in {None, name})
+
+
+def _earlier_backup(health: Health, known: list[Json], wanted: str | None) -> str | None:
+    """A recovered cluster may have lost the EtcdBackups of its earlier UID, so any name may be in the store."""
+    if "backup" not in health.cluster["spec"]:
+        return None
+    same_etcd = (each for each in known if each["status"].get("clusterID") == health.status.get("clusterID"))
+    complete = (it for it in same_etcd if it["status"].get("phase") == "Complete" and backups.result_of(it) != "Failed")
+    names = [name_of(each) for each in complete if not backups.is_own(health.cluster, each)]
+    if wanted is None:
+        return names[-1] if names else None
+    return wanted if wanted in names or health.status.get("membership", {}).get("recovered") else None
 
 
 def undoing(kube: Kube, health: Health, wanted: str | None) -> RevertSpec:
@@ -90,12 +108,15 @@ def undoing(kube: Kube, health: Health, wanted: str | None) -> RevertSpec:
 
 
 def make_plan(
-    kube: Kube, health: Health, spec: RevertSpec, *, time: datetime | None, identity: str | None, listed: int
+    kube: Kube, health: Health, spec: RevertSpec, *, target: str | None, identity: str | None, listed: int
 ) -> Planned:
-    """Plan with etcd's own history, and only if that is too short with the store, which may be slow or broken."""
-    if time is not None:
+    """Plan with etcd's own history, and only if that is too short with the store, which may be slow or broken.
+
+    `target` is the agent's option for a target that only the store can turn into a revision.
+    """
+    if target is not None:
         spec = history.with_store(kube, health, spec, identity)
-        return _plan(Reader(kube, health, spec), health, spec, listed, f"--to-time={time.isoformat()}")
+        return _plan(Reader(kube, health, spec), health, spec, listed, target)
     try:
         return _plan(Reader(kube, health, spec), health, spec, listed)
     except AgentError as error:

@@ -104,8 +104,11 @@ def revert(name: str, *, output: str | None, **flags: Any) -> None:
     health = healths.read(kube, name)
     health.warn()
     reverts.check_cluster(health)
-    spec, time = _spec(kube, health, flags), _time(kube, health, flags["to_time"])
-    planned = reverts.make_plan(kube, health, spec, time=time, identity=flags["identity_secret"], listed=flags["limit"])
+    (spec, backup), time = _spec(kube, health, flags), _time(kube, health, flags["to_time"])
+    target = f"--to-time={time.isoformat()}" if time else backup and f"--from-backup={backup}"
+    planned = reverts.make_plan(
+        kube, health, spec, target=target, identity=flags["identity_secret"], listed=flags["limit"]
+    )
     reverts.describe(kube, health, planned, time=time, proposed=flags["until_revision"] is None)
     if not reverts.writes(planned.plan):
         cause = (
@@ -158,17 +161,19 @@ def _check(flags: dict[str, Any]) -> None:
         raise click.UsageError("--until-revision is the end of the mistake, so it can't be before --to-revision")
 
 
-def _spec(kube: Kube, health: Health, flags: dict[str, Any]) -> RevertSpec:
+def _spec(kube: Kube, health: Health, flags: dict[str, Any]) -> tuple[RevertSpec, str | None]:
+    """Return the spec, and the name of a backup if the agent has to look up the target."""
     from kubectl_etcd.history import keys_of
     from kubectl_etcd.revert import of_backup, undoing
 
     if flags["undo"]:
-        return undoing(kube, health, None if flags["undo"] == _NEWEST else flags["undo"])
+        return undoing(kube, health, None if flags["undo"] == _NEWEST else flags["undo"]), None
     spec = keys_of(health, prefix=flags["prefix"], key=flags["key"])
     target = flags["to_revision"]
     if flags["from_backup"]:
         target = of_backup(kube, health, None if flags["from_backup"] == _NEWEST else flags["from_backup"])
-    return replace(spec, target=target, until=flags["until_revision"])
+    spec = replace(spec, until=flags["until_revision"])
+    return (spec, target) if isinstance(target, str) else (replace(spec, target=target), None)
 
 
 def _time(kube: Kube, health: Health, text: str | None) -> datetime | None:

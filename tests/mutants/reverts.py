@@ -42,6 +42,11 @@ ALL = (
         ("a revert doesn't read corrupt data", '"CORRUPT" in error for', "False for"),
     ),
     *mutations(
+        f"{_AGENT}/continuity.py",
+        ("a revert uses no earlier UID with other writes", "if revision > compacted]", "if False]"),
+        ("only the same write proves an earlier UID", " if first_doubt is None or each < first_doubt", ""),
+    ),
+    *mutations(
         f"{_AGENT}/backups.py",
         ("a revert uses no backup from before a restore", "cluster_id == self.cluster_id and ", ""),
         ("a revert uses no backup from before a rollback", "created > self.not_before", "True"),

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from etcd_backup.catalog.listing import read_catalog
 from etcd_backup.cli import options
 from etcd_backup.cli.command import FOLDER, combined, command, timeout_option
 from etcd_backup.cli.common_options import IDENTITY_OPTION, identities_in, with_etcd, with_optional_store
@@ -22,7 +23,15 @@ from etcd_backup.revert.keys import Change, Keys
 from etcd_backup.revert.ledger import new_ledger
 from etcd_backup.revert.plan import Mistake, check_gap, check_room, make_plan
 from etcd_backup.revert.sources import STREAM, Span, spans
-from etcd_operator.agent_api.revert import ETCD, Verdict, key_bytes, key_text, undo_token, undone_revisions
+from etcd_operator.agent_api.revert import (
+    ETCD,
+    UID_VARIABLE,
+    Verdict,
+    key_bytes,
+    key_text,
+    undo_token,
+    undone_revisions,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -30,7 +39,7 @@ if TYPE_CHECKING:
     from etcd_backup.etcd.members import Access
     from etcd_backup.revert.ledger import Ledger
     from etcd_backup.revert.live import Live
-    from etcd_backup.revert.stream import Stream
+    from etcd_backup.revert.stored import Stored
 
 RECENT = 50_000
 """How many revisions `history` reads by default. The member's work grows with the square of that number."""
@@ -45,6 +54,7 @@ _SOURCES = combined(
     click.option("--exact-key", help="Only this key."),
     click.option("--cluster-id", help="Refuse any cluster with another ID."),
     click.option("--path", help="The cluster's backups in the store, such as orders."),
+    click.option("--uid", envvar=UID_VARIABLE, help="The cluster's UID there. Default: that of the newest backup."),
     click.option("--not-before", help="Ignore backups from before this time, such as that of a rollback."),
     IDENTITY_OPTION,
     click.option("--folder", type=FOLDER, help="Where to keep the old values and a snapshot meanwhile."),
@@ -73,6 +83,7 @@ def history(console: Console, access: Access, **values: Any) -> None:
         if since is not None and stream is not None:
             after = stream.revision_before(nanoseconds(since)) or after
         parts = list(dropwhile(lambda each: each.source is None, _spans(stream, max(after, 1), now, oldest)))
+        streamed = stream.spans(max(after, 1)) if stream else []
         every = _changes(live, stream, keys, parts)
         changes = (each for each in every if since is None or each.time is None or each.time >= since)
         if values["each_key"] or values["values"]:
@@ -83,10 +94,13 @@ def history(console: Console, access: Access, **values: Any) -> None:
         "source": STREAM if any(each.source == STREAM for each in parts) else ETCD,
         "clusterID": live.cluster_id,
         "revision": now,
-        "oldestRevision": min([oldest, *(start for start, _ in (stream.spans() if stream else ()))]),
+        "oldestRevision": min([oldest, *(start for start, _ in streamed)]),
         "after": parts[0].after if parts else now,
         "gaps": [[each.after + 1, each.last] for each in parts if each.source is None],
+        "warnings": (warnings := stream.warnings if stream else []),
     }
+    for warning in warnings:
+        console.note(f"Warning: {warning}")
     rows = found.get("events") or found.get("changes") or []
     names = tuple(dict.fromkeys(name for row in rows for name in row))
     cells = [tuple(_cell(row.get(name)) for name in names) for row in rows]
@@ -105,6 +119,7 @@ def _cell(value: Any) -> str:
     _SOURCES,
     click.option("--to-revision", type=_REVISION, help="The last revision before the mistake."),
     click.option("--to-time", help="Instead, a time before the mistake. It needs the change stream."),
+    click.option("--from-backup", help="Instead, the revision of the backup with this name."),
     click.option("--until-revision", type=_REVISION, help="The last revision of the mistake. Later writes stay."),
     click.option("--undo", help="Instead of the revisions: take back the revert that has reported this value."),
     click.option("--accept-gap-until", type=_REVISION, help="Accept that deletions up to this revision are unknown."),
@@ -161,8 +176,12 @@ def _keys(values: dict[str, Any]) -> Keys:
 
 def _check_revisions(values: dict[str, Any]) -> None:
     is_undo, until = values["undo"] is not None, values["until_revision"]
-    if sum(values[name] is not None for name in ("to_revision", "to_time", "undo")) != 1 or (until and is_undo):
-        raise InputError("name either the moment before the mistake with --to-revision or --to-time, or use --undo")
+    if sum(values[name] is not None for name in ("to_revision", "to_time", "from_backup", "undo")) != 1 or (
+        until and is_undo
+    ):
+        raise InputError(
+            "name the moment before the mistake with --to-revision, --to-time or --from-backup, or use --undo"
+        )
     if not is_undo and until is None and values["confirm"]:
         raise InputError("--confirm needs --until-revision, the end of the mistake: the plan proposes one")
 
@@ -178,27 +197,26 @@ def _live(access: Access, values: dict[str, Any]) -> Live:
     return Live(access, None if given is None else options.cluster_id(given, option="--cluster-id"))
 
 
-def _stream(live: Live, values: dict[str, Any]) -> Stream | None:
+def _stream(live: Live, values: dict[str, Any]) -> Stored | None:
     if values["path"] is None:
         return None
     if values["store"] is None:
         raise InputError("--path needs --store")
     from etcd_backup.revert.backups import Backups
-    from etcd_backup.revert.stream import Stream
+    from etcd_backup.revert.stored import Stored
 
-    backups = Backups(
-        values["store"],
-        folder_of(values["path"]),
-        live.cluster_id or "",
-        None if values["not_before"] is None else _time(values["not_before"], "--not-before"),
-        identities_in(values["identity"]),
-        values["folder"],
-        options.duration(values["timeout"]).total_seconds(),
-    )
-    return Stream(backups)
+    store, path, identities = values["store"], folder_of(values["path"]), identities_in(values["identity"])
+    not_before = None if values["not_before"] is None else _time(values["not_before"], "--not-before")
+    timeout = options.duration(values["timeout"]).total_seconds()
+
+    def read() -> Backups:
+        listed = read_catalog(store, path)[0]
+        return Backups(store, listed, live.cluster_id or "", not_before, identities, values["folder"], timeout)
+
+    return Stored(live, read, values["uid"])
 
 
-def _mistake(live: Live, stream: Stream | None, keys: Keys, values: dict[str, Any], notes: dict[str, Any]) -> Mistake:
+def _mistake(live: Live, stream: Stored | None, keys: Keys, values: dict[str, Any], notes: dict[str, Any]) -> Mistake:
     """Return the mistake. If its end is proposed, `notes` gets that change and the largest later one."""
     if values["undo"] is not None:
         try:
@@ -210,6 +228,10 @@ def _mistake(live: Live, stream: Stream | None, keys: Keys, values: dict[str, An
         if stream is None:
             raise InputError("--to-time needs the change stream: add --store and --path")
         target = stream.revision_at(options.moment(values["to_time"]))
+    if values["from_backup"] is not None:
+        if stream is None:
+            raise InputError("--from-backup needs the backups: add --store and --path")
+        target = stream.revision_of(values["from_backup"])
     if until is None:
         oldest, by_time = live.oldest(), values["to_time"] is not None
         timed = stream if by_time or target < oldest else None
@@ -225,11 +247,11 @@ def _mistake(live: Live, stream: Stream | None, keys: Keys, values: dict[str, An
     return Mistake(keys, target, until)
 
 
-def _spans(stream: Stream | None, after: int, last: int, oldest: int) -> list[Span]:
-    return spans(after, last, oldest=oldest, streamed=() if stream is None else stream.spans())
+def _spans(stream: Stored | None, after: int, last: int, oldest: int) -> list[Span]:
+    return spans(after, last, oldest=oldest, streamed=() if stream is None else stream.spans(after))
 
 
-def _changes(live: Live, stream: Stream | None, keys: Keys, parts: Iterable[Span]) -> Iterator[Change]:
+def _changes(live: Live, stream: Stored | None, keys: Keys, parts: Iterable[Span]) -> Iterator[Change]:
     for after, last, source in parts:
         if source is not None:
             yield from (stream if stream and source == STREAM else live).changes(keys, after, last)

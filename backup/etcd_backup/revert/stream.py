@@ -16,45 +16,61 @@ from etcd_backup.revert.keys import Change
 from etcd_backup.revert.sources import STREAM, Past
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator
 
     from etcd_backup.catalog.streams import Segment
+    from etcd_backup.formats.timeline import Timeline
     from etcd_backup.revert.backups import Backups
     from etcd_backup.revert.keys import Keys
 
 
 class Stream:
-    """The newest timeline of the cluster of `backups`, if it has the same history. Without one, they are the past."""
+    """The newest timeline of the UID of `backups`, if it has the same history. Without one, they are the past."""
 
     def __init__(self, backups: Backups) -> None:
-        self._backups = backups
+        self.backups = backups
 
     def past(self, keys: Keys, target: int, wanted: int) -> Past:
         """See `Archive.past`."""
-        timeline, segments = self._timeline
-        for window in windows_of(timeline, runs_of(each.name for each in segments), self._backups.usable):
+        timeline, segments = self.timeline.id if self.timeline else "", self._segments
+        for window in windows_of(timeline, runs_of(each.name for each in segments), self.backups.usable):
             if window.first_revision <= target <= window.run.last:
                 base = next(each for each in reversed(window.bases) if each.snapshot.revision <= target)
                 start, reaches = base.snapshot.revision, min(window.run.last, wanted)
-                changes = chain(self._backups.changes(base, keys, start), self.changes(keys, start, reaches))
+                changes = chain(self.backups.changes(base, keys, start), self.changes(keys, start, reaches))
                 return Past(STREAM, changes, reaches)
-        return self._backups.past(keys, target, wanted)
+        return self.backups.past(keys, target, wanted)
 
     def spans(self) -> list[tuple[int, int]]:
         """Return the ranges of revisions that it has, oldest first. Each begins after its first number."""
-        return [(run.start, run.last) for run in runs_of(each.name for each in self._timeline[1])]
+        return [(run.start, run.last) for run in runs_of(each.name for each in self._segments)]
 
     def changes(self, keys: Keys, after: int, last: int) -> Iterator[Change]:
         """As `Live.changes`, but with times, except where the streamer was catching up."""
-        store, identities = self._backups.store, self._backups.identities
-        for revision in read_revisions(store, self._timeline[1], identities, after=after, until=last):
+        store, identities = self.backups.store, self.backups.identities
+        for revision in read_revisions(store, self._segments, identities, after=after, until=last):
             time = datetime.fromtimestamp(revision.time / SECOND, UTC) if revision.live else None
             yield from (Change.of(event, time) for event in revision.events if keys.has(event.kv.key))
 
+    def changes_at(self, keys: Keys, revisions: Collection[int]) -> Iterator[Change]:
+        """Yield the changes in each segment that has one of these revisions."""
+        for name in (each.name for each in self._segments):
+            if any(name.first <= revision <= name.last for revision in revisions):
+                yield from self.changes(keys, name.first - 1, name.last)
+
+    def last_revision(self) -> int:
+        """Return the highest revision that it or one of the backups has, or 0."""
+        saved = (each.snapshot.revision for each in self.backups.manifests)
+        return max(chain(saved, (each.name.last for each in self._segments)), default=0)
+
+    def began_by(self, time: int) -> bool:
+        """Return whether it has a segment from before a time in nanoseconds."""
+        return any(each.name.opened <= time for each in self._segments)
+
     def revision_at(self, time: int) -> int:
         """Return the last revision at a time in nanoseconds. Raises UnreachableError unless the streamer saw it."""
-        backups = self._backups
-        if not self._timeline[1]:
+        backups = self.backups
+        if not self._segments:
             raise NotFoundError(
                 "the store has no change stream of this cluster, and only that has times: use a revision"
             )
@@ -64,18 +80,21 @@ class Stream:
 
     def revision_before(self, time: int) -> int | None:
         """Return a revision shortly before a time in nanoseconds, judging by names alone; None without a stream."""
-        names = [each.name for each in self._timeline[1]]
+        names = [each.name for each in self._segments]
         earliest = min((name.first - 1 for name in names), default=None)
         return max((name.first - 1 for name in names if name.opened <= time), default=earliest)
 
     @cached_property
-    def _timeline(self) -> tuple[str, list[Segment]]:
-        """Its ID and its segments."""
-        backups = self._backups
+    def timeline(self) -> Timeline | None:
+        """The timeline, if there is one."""
+        backups = self.backups
         if not backups.manifests:
-            return "", []
-        path = stream_of(backups.manifests[-1])
-        timelines = timelines_if_allowed(backups.store, path, backups.usable)
-        if not timelines or not backups.is_current(timelines[-1].cluster_id, timelines[-1].created):
-            return "", []
-        return timelines[-1].id, list(scan_segments(backups.store, path, timelines[-1].id))
+            return None
+        timelines = timelines_if_allowed(backups.store, stream_of(backups.manifests[-1]), backups.usable)
+        return next((each for each in timelines[-1:] if backups.is_current(each.cluster_id, each.created)), None)
+
+    @cached_property
+    def _segments(self) -> list[Segment]:
+        if self.timeline is None:
+            return []
+        return list(scan_segments(self.backups.store, stream_of(self.backups.manifests[-1]), self.timeline.id))

@@ -101,3 +101,14 @@ def test_history_says_whether_a_restore_or_a_compaction_ends_it(monkeypatch, cap
     spec = history.keys_of(a_health(), prefix="/a/", key=None)
     history.show(FakeKube(), a_health(restored), spec, None, since=None, identity=None, flags=[])
     assert said in capsys.readouterr().out
+
+
+def test_the_agent_checks_a_backup_of_an_earlier_uid_and_one_of_another_etcd_is_refused():
+    found, old, other = objects(), a_backup("old", "02:00"), a_backup("other", "03:00")
+    found["EtcdCluster"]["spec"]["backup"] = {"storeName": "prod"}
+    old["status"]["clusterUID"] = "earlier"
+    other["status"] |= {"clusterUID": "earlier", "clusterID": "1"}
+    kube, health = FakeKube(etcdbackups=[old, other]), a_health(found)
+    assert revert.of_backup(kube, health, "old") == revert.of_backup(kube, health, None) == "old"
+    with pytest.raises(PluginError, match="no complete backup"):
+        revert.of_backup(kube, health, "other")

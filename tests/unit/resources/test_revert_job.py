@@ -36,3 +36,8 @@ def test_after_a_rollback_only_newer_backups_count():
     observed = with_record(STABLE, rollback=Rollback(9, "orders-bbbbb", 5, NOW, accepted_at=NOW))
     store = StoreSpec.parse({"s3": {"bucket": "backups"}})
     assert f"--not-before={timestamp(NOW)}" in arguments(observed=observed, store=store)
+
+
+def test_the_agent_knows_which_backups_are_the_clusters_own():
+    (container,) = job()["spec"]["template"]["spec"]["containers"]
+    assert {"name": "ETCD_BACKUP_UID", "value": STABLE.cluster.meta.uid} in container["env"]
