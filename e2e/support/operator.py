@@ -12,12 +12,13 @@ import yaml
 from prometheus_client import Metric
 from prometheus_client.parser import text_string_to_metric_families
 
-from deploy.render import INSTALL, NAMESPACE, ROOT
 from e2e.cluster import Cluster, ExistingClusterError, operator_image
 from e2e.support.kube import Json, Kind, Kube, path
 from e2e.support.nodes import signal_container
-from e2e.support.waiting import DEADLINE, eventually
+from e2e.support.polling import DEADLINE, eventually
 
+ROOT = operator_image.CHECKOUT
+NAMESPACE = "etcd-operator-system"
 RELEASE = LEASE = "etcd-operator"
 SELECTOR = f"app.kubernetes.io/instance={RELEASE}"
 REPLICAS = 2
@@ -184,7 +185,7 @@ class Operator:
 
     def _run(self, checkout: Path, image: str, image_id: str) -> None:
         """Apply the install.yaml of `checkout` with this image, and wait until the new operator leads."""
-        text = (checkout / INSTALL.relative_to(ROOT)).read_text()
+        text = (checkout / "deploy" / "install.yaml").read_text()
         self.kube.apply(manifests(text, image=image, image_id=image_id), namespace=NAMESPACE)
         self._wait_for_replicas(REPLICAS)
 

@@ -1,10 +1,11 @@
-"""Runs the plugin of this checkout as users do: `kubectl etcd`."""
+"""Runs the plugin of a checkout as users do: `kubectl etcd`."""
 
 import json
 import os
 import shlex
 import subprocess
 import sys
+import threading
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -15,17 +16,17 @@ ROOT = Path(__file__).parents[2]
 TIMEOUT = 300.0
 
 
-def installed() -> Path:
+def installed(checkout: Path = ROOT) -> Path:
     """Return a folder with the executable kubectl-etcd of this checkout."""
-    folder = ROOT / "build" / "plugin"
+    folder = checkout / "build" / "plugin"
     script = (
-        f"#!/bin/sh\nPYTHONPATH={shlex.quote(f'{ROOT}:{ROOT}/plugin')} "
+        f"#!/bin/sh\nPYTHONPATH={shlex.quote(f'{checkout}:{checkout}/plugin')} "
         f'exec {shlex.quote(sys.executable)} -m kubectl_etcd "$@"\n'
     )
     file = folder / "kubectl-etcd"
     if not file.exists() or file.read_text() != script:
         folder.mkdir(parents=True, exist_ok=True)
-        draft = folder / f"draft-{os.getpid()}"
+        draft = folder / f"draft-{threading.get_native_id()}"
         draft.write_text(script)
         draft.chmod(0o755)
         draft.replace(file)
@@ -38,10 +39,13 @@ class Plugin:
 
     kubeconfig: Path
     namespace: str | None = None
+    checkout: Path = ROOT
 
     def environment(self) -> dict[str, str]:
         """Return the variables with which kubectl finds the plugin. Like an installed one, it keeps its bytecode."""
-        path = os.pathsep.join((str(installed()), str(binaries.ensure("kubectl").parent), os.environ["PATH"]))
+        path = os.pathsep.join(
+            (str(installed(self.checkout)), str(binaries.ensure("kubectl").parent), os.environ["PATH"])
+        )
         inherited = {key: value for key, value in os.environ.items() if key != "PYTHONDONTWRITEBYTECODE"}
         return inherited | {"PATH": path, "KUBECONFIG": str(self.kubeconfig)}
 

@@ -11,7 +11,7 @@ from botocore.config import Config
 
 from e2e.cluster import Cluster
 from e2e.support.kube import Json, Kind, Kube
-from e2e.support.waiting import eventually
+from e2e.support.polling import eventually
 
 BUCKET, NAME, PORT = "backups", "s3", 8333
 KEYS = {"AWS_ACCESS_KEY_ID": "backups", "AWS_SECRET_ACCESS_KEY": "not-a-secret"}
