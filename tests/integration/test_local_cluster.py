@@ -103,6 +103,14 @@ def test_a_volume_is_a_folder_on_its_node_until_the_claim_is_deleted(
     until(lambda: not volume.exists(), "the folder is deleted", seconds=120)
 
 
+def test_a_disk_moves_to_another_node_with_its_files(cluster):
+    run_pod(cluster, "mover", "exec sleep 3600", zone="b", storageClassName="disks")
+    cluster.kubectl("exec", "mover", "--", "touch", "/data/from-b")
+    cluster.kubectl("delete", "pod", "mover")
+    run_pod(cluster, "mover", "exec sleep 3600", zone="c", storageClassName="disks")
+    assert cluster.kubectl("exec", "mover", "--", "ls", "/data") == "from-b\n"
+
+
 def test_a_pod_can_be_reached_from_this_machine(cluster: LocalCluster) -> None:
     run_pod(cluster, "server", "echo found > /tmp/page; exec busybox httpd -f -p 8080 -h /tmp", zone="c")
     address = cluster.kubectl("get", "pod", "server", "-ojsonpath={.status.podIP}")
@@ -229,13 +237,13 @@ def test_the_error_for_an_unknown_node_lists_the_existing_ones(cluster: LocalClu
         cluster.power_off("node-9")
 
 
-def run_pod(cluster: LocalCluster, name: str, script: str, *, zone: str) -> None:
+def run_pod(cluster: LocalCluster, name: str, script: str, *, zone: str, **of_claim) -> None:
     """Start a Pod with a volume at /data, and wait until it is ready."""
     claim = {
         "apiVersion": "v1",
         "kind": "PersistentVolumeClaim",
         "metadata": {"name": name},
-        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}, **of_claim},
     }
     pod = {
         "apiVersion": "v1",
