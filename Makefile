@@ -12,7 +12,7 @@ FILES = --dist=loadfile --numprocesses
 unexport PYTHONDONTWRITEBYTECODE
 
 # `make test-all` runs whole folders. These lists only decide what `make test` runs as well.
-TOOLS := $(addprefix tests/unit/,bench chaos demo mutants/test_run.py)
+TOOLS := $(addprefix tests/unit/,bench chaos demo drill mutants/test_run.py)
 QUICK_INTEGRATION := $(addprefix tests/integration/,api backup/test_command.py backup/test_lost_majority.py \
 	deploy/test_what_the_chart_renders.py \
 	monitoring/test_alerts.py monitoring/test_charts.py monitoring/test_names.py \
@@ -23,7 +23,7 @@ QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manif
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 .PHONY: demo cluster test test-all lint docs unit quick-simulation quick-integration quick-scenarios tools simulation walk mutants \
-	integration e2e scenarios serial-scenarios soak chaos bench etcd-releases image clean help
+	integration e2e scenarios serial-scenarios soak chaos drill bench etcd-releases image clean help
 
 demo: $(READY) ## Shows the operator at work, on a new local Kubernetes or on the one that KUBECONFIG names; MONITORING=1 for alerts
 	$(BIN)/python -m e2e.demo $(if $(filter-out 0,$(MONITORING)),--monitoring)
@@ -61,7 +61,7 @@ quick-integration: $(READY) ## Runs the main tests with real etcd 3.6, a real st
 quick-scenarios: $(READY) ## Takes a cluster from its creation to its restore, on a real Kubernetes
 	$(PYTEST) $(QUICK_SCENARIOS) --etcd=3.6 -m "not serial" $(FILES)=2
 
-tools: $(READY) ## Runs the unit tests of the benchmarks, the chaos test, the demo and the runner of the mutants
+tools: $(READY) ## Runs the unit tests of the benchmarks, the chaos test, the drill, the demo and the runner of the mutants
 	$(PYTEST) $(TOOLS) --numprocesses=auto
 
 simulation: $(READY) ## Runs the operator against a simulated Kubernetes and etcd, and crashes it after every step; SAMPLE=1 for a part
@@ -90,6 +90,10 @@ soak: simulation walk integration e2e ## Runs the tests with all repetitions, su
 
 chaos: $(READY) ## Injects random faults for SECONDS=300 with SEED, and checks that no write was lost
 	$(BIN)/python -m e2e.chaos $(if $(SECONDS),--seconds $(SECONDS)) $(if $(SEED),--seed $(SEED))
+
+drill: $(READY) ## Recovers from SEEDS=30 new random disasters, or those from FIRST; SEED=7 shows one; RELEASE=fe3283c drills that commit
+	$(BIN)/python -m e2e.drill $(SEED) $(if $(SEEDS),--seeds=$(SEEDS)) $(if $(FIRST),--first=$(FIRST)) \
+		$(if $(JOBS),--jobs=$(JOBS)) $(if $(RELEASE),--release=$(RELEASE))
 
 bench: $(READY) ## Compares the operator with a baseline; SCENARIO=create for one, ETCD=3.7.5 for a version
 	$(BIN)/python -m e2e.bench $(if $(ETCD),--etcd $(ETCD)) $(SCENARIO)
