@@ -2214,6 +2214,12 @@ spec:
                         index: {type: integer, format: int64, description: The Raft index of the last entry in the volume's WAL.}
                         sizeBytes: {type: integer, format: int64, description: The size of the data on the volume.}
                         majority: {type: boolean, description: Whether the operator compared the WALs of a majority of the voting members.}
+                    doubt: {type: string, enum: [Copied, RolledBack, Diverged], description: Why revisions don't show which writes the source has.}
+                    storedRevision: {type: integer, format: int64, description: The newest revision that volumes.orNewer has found in the store.}
+                    unread:
+                      description: PersistentVolumeClaims that the restore hasn't read, and which may have newer data.
+                      type: array
+                      items: {type: string}
                     copies:
                       description: |-
                         PersistentVolumeClaims from earlier attempts that contain a complete copy of the backup. They
@@ -2338,6 +2344,9 @@ spec:
                           podUID: {type: string}
                     recovered:
                       description: Whether kubectl etcd recover has given this cluster the members of the one in replaces.
+                      type: boolean
+                    copied:
+                      description: Whether the volumes may be old copies, so that no member starts until they are restored or accepted.
                       type: boolean
                     noBackupAt:
                       description: |-
@@ -2534,12 +2543,48 @@ spec:
                     restore: *restore
                 recovery:
                   description: |-
-                    Your recovery options. Only set if the cluster has lost its quorum, its data was rolled back, or a
-                    deleted EtcdCluster with the same name left volumes behind.
+                    Your recovery options. Only set if the cluster has lost its quorum, its data was rolled back, its
+                    status was lost, or a deleted EtcdCluster with the same name left objects behind.
                   type: object
                   required: [plan]
                   properties:
                     plan: {type: string, description: "What remains of each member, the recovery options, and the data that each option would lose."}
+                    recommended: {type: string, description: "The best option: Members, Newest, Volumes, Stream or Backup. Unset if you have to choose."}
+                    dataLoss:
+                      description: What the recommended option would lose, or else the best copy.
+                      type: object
+                      required: [certainty, message]
+                      properties:
+                        certainty: {type: string, description: "None if it is proved that no acknowledged write is lost, Known if some are, or Unknown."}
+                        message: {type: string}
+                        afterRevision: {type: integer, format: int64, description: All writes up to this revision are kept.}
+                        minRevisions: {type: integer, format: int64, description: At least this many revisions are lost.}
+                    unexamined:
+                      description: The copies that haven't been read to their end, and may have the newest data.
+                      type: array
+                      items: &copy
+                        type: object
+                        required: [kind, name]
+                        properties:
+                          kind: {type: string, description: "Members, Volume, Backup or Stream."}
+                          name: {type: string}
+                          clusterID: {type: string}
+                          message: {type: string, description: Why the copy can't be read at the moment.}
+                    diverged:
+                      description: The copies of other histories, which can't be ranked against this one.
+                      type: array
+                      items: *copy
+                    lastSeen:
+                      description: The highest revision that the operator saw before the status or the EtcdCluster was lost.
+                      type: object
+                      required: [clusterID, revision, member, at]
+                      properties:
+                        clusterID: {type: string}
+                        revision: {type: integer, format: int64}
+                        member: {type: string}
+                        at: {type: string, format: date-time}
+                        afterRollback: {type: string, description: The rollback that had been accepted by then.}
+                    fromNewest: {type: string, description: "An EtcdRestore manifest that restores the volumes or the store, whichever has more data."}
                     fromVolumes: {type: string, description: An EtcdRestore manifest that restores from the volumes.}
                     fromStream: {type: string, description: An EtcdRestore manifest that restores from the change stream.}
                     fromBackup: {type: string, description: An EtcdRestore manifest that restores from the newest backup.}
@@ -2638,8 +2683,8 @@ spec:
             metadata: {type: object}
             spec:
               description: |-
-                The cluster to restore and the source of the data. After creation, only paused, stopFirst and
-                stoppedNodes can be changed.
+                The cluster to restore and the source of the data. After creation, only paused, stopFirst,
+                stoppedNodes, skipVolumes and skipStore can be changed.
               type: object
               required: [clusterName, clusterID]
               x-kubernetes-validations:
@@ -2651,7 +2696,13 @@ spec:
                     (has(self.backup) ? self.backup == oldSelf.backup : has(self.volumes) && self.volumes == oldSelf.volumes) &&
                     has(self.storageClassName) == has(oldSelf.storageClassName) &&
                     (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)
-                  message: "only paused, stopFirst and stoppedNodes can change: delete this EtcdRestore, and apply another"
+                  message: "only paused, stopFirst, stoppedNodes, skipVolumes and skipStore can change: delete this EtcdRestore, and apply another"
+                - rule: >-
+                    !has(self.volumes) || !has(self.volumes.orNewer) ||
+                    !has(self.volumes.claimName) && self.volumes.clusterID == self.clusterID
+                  message: "volumes.orNewer compares all copies of the cluster that is replaced: remove claimName, and use the same clusterID twice"
+                - rule: has(self.volumes) || !has(self.skipVolumes) && !has(self.skipStore)
+                  message: "skipVolumes and skipStore only apply to a restore from volumes: remove them"
               properties:
                 clusterName:
                   description: The name of an EtcdCluster in the same namespace.
@@ -2784,6 +2835,38 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
+                    orNewer:
+                      description: |-
+                        Also reads the newest backup and the change stream at this path, and restores them instead if
+                        they have more data than the volumes. The store isn't read if the volumes prove to be complete.
+                      type: object
+                      required: [storeName, path]
+                      properties:
+                        storeName: {type: string, minLength: 1, maxLength: 253, description: The name of an EtcdBackupStore in the same namespace.}
+                        path:
+                          description: The cluster's folder in the store, NAMESPACE/NAME/UID, or the status.path of an EtcdBackup.
+                          type: string
+                          maxLength: 1024
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*){2,3}$')
+                              message: use NAMESPACE/NAME/UID or the status.path of an EtcdBackup
+                        revision: {type: integer, format: int64, minimum: 1, description: Reads the change stream only up to this revision.}
+                        identitySecretName:
+                          description: The name of a Secret whose identity.txt contains the private key for an encrypted backup.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                skipVolumes:
+                  description: |-
+                    PersistentVolumeClaims that a restore from volumes doesn't wait for. Writes that only they have are
+                    missing from the restored cluster. The claims are kept.
+                  type: array
+                  maxItems: 64
+                  x-kubernetes-list-type: set
+                  items: {type: string, minLength: 1, maxLength: 253}
+                skipStore:
+                  description: If true, a restore from volumes continues although a backup or the change stream may be newer.
+                  type: boolean
                 acceptCorrupt:
                   description: Allows restoring data for which etcd has raised the CORRUPT alarm.
                   type: boolean
@@ -2824,6 +2907,19 @@ spec:
                 progress: {type: string, description: "The current step, in a few words."}
                 message: {type: string, description: "The current step in detail, or what is wrong and how to fix it."}
                 lost: {type: string, description: The writes that are missing from the restored cluster.}
+                dataLoss:
+                  description: The same as lost, for programs.
+                  type: object
+                  required: [certainty, message]
+                  properties:
+                    certainty: {type: string, description: "None if it is proved that no acknowledged write is lost, Known if some are, or Unknown."}
+                    message: {type: string}
+                    afterRevision: {type: integer, format: int64, description: All writes up to this revision are kept.}
+                    minRevisions: {type: integer, format: int64, description: At least this many revisions are lost.}
+                unexamined:
+                  description: PersistentVolumeClaims that the restore hasn't read, and which may have newer data.
+                  type: array
+                  items: {type: string}
                 source:
                   description: The backup or PersistentVolumeClaim that the data comes from.
                   type: object
@@ -3271,6 +3367,10 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
+  # Whether a volume is lost with its node. Without this permission, a restore waits for the volume of a deleted node.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
   # Whether volumes can be expanded. Without this permission, the operator tries it, and reports the API server's error.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]

@@ -37,7 +37,8 @@ class Log:
     """A log after all its records, in the order in which etcd wrote them.
 
     It has all entries from the index `first` to `last`. `term` and `commit` are the highest of any HardState.
-    `removed_at` is the index of an entry that removes this member from the cluster.
+    `removed_at` is the index of an entry that removes this member from the cluster. No entry after `changed_at`
+    changes the membership.
     """
 
     end: Cursor
@@ -49,6 +50,7 @@ class Log:
     commit: int = 0
     snapshots: list[Position] = field(default_factory=list)
     removed_at: int | None = None
+    changed_at: int = 0
     _terms: list[Position] = field(default_factory=list)  # the first entry of each term
 
     def take(self, kind: int, data: bytes) -> None:
@@ -92,6 +94,7 @@ class Log:
         if not self._terms or self._terms[-1].term != entry.term:
             self._terms.append(self.last)
         if entry.type == CONF_CHANGE:
+            self.changed_at = index
             change = wal_pb2.ConfChange.FromString(entry.data)
             if (change.type, change.member_id) == (REMOVE_MEMBER, self.member_id):
                 self.removed_at = self.removed_at or index

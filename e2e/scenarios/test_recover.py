@@ -103,7 +103,9 @@ def test_restored_objects_without_pods_are_restored_from_the_volumes(orders):
     _kubectl(orders, "create", "--filename=-", stdin=export)
     orders.becomes_blocked("StaleObject")
     assert "nothing was changed" in _plugin(orders).text("recover", "orders", stdin="no\n", code=1)
-    assert "Data loss: nothing" in _plugin(orders).text("restore", "orders", "--from-volumes", "--yes")
+    assert "Data loss: possibly all writes since" in _plugin(orders).text(
+        "restore", "orders", "--from-volumes", "--yes"
+    )
     found = _identity(orders.becomes_healthy())
     assert (found[0], found[2] == cluster_id) == (secret, False)
     with orders.etcd() as etcd:

@@ -214,6 +214,8 @@ class VolumeLog:
     """The log on a member's volume, whose last entry has `term` and `index`. `revision` is that of the database.
 
     `removed` is whether the log has the removal of this very member, after which etcd doesn't start on it.
+    `unapplied` is the number of entries that the database lacks, each of which may add a revision. `voters` are the
+    IDs of the voting members at the end of the log, and empty if they aren't known.
     """
 
     cluster_id: int
@@ -224,6 +226,9 @@ class VolumeLog:
     data_bytes: int
     modified_at: str
     removed: bool = False
+    unapplied: int | None = None
+    member_id: str = ""
+    voters: tuple[str, ...] = ()
 
     @classmethod
     def parse(cls, document: Any) -> Self:
@@ -237,6 +242,9 @@ class VolumeLog:
             data_bytes=field_at(document, "dataBytes", int),
             modified_at=time_at(document, "modifiedAt"),
             removed=field_at(document, "removed", bool, default=False),
+            unapplied=max(field_at(document, "unapplied", int), 0) if "unapplied" in document else None,
+            member_id=matching_at(document, "memberID", _ID, ""),
+            voters=tuple(map(str, field_at(document, "voters", list, []))),
         )
 
 

@@ -221,7 +221,8 @@ class RestoreSettings:
 
     `path` is a path in the EtcdBackupStore; None selects the backups of a cluster with this name and namespace.
     The download is stored in a temporary volume of `storage_class_name`, or on the node's disk if that is None. With
-    `volumes` there is no store. With a `target`, the change stream is applied up to that moment.
+    `volumes` there is no store. With a `target`, the change stream is applied up to that moment. `or_newer` is
+    whether these are the settings in `volumes.orNewer`.
     """
 
     store_name: str
@@ -234,6 +235,7 @@ class RestoreSettings:
     volumes: VolumeSource | None = None
     skip_hash_check: bool = False
     target: RestoreTarget | None = None
+    or_newer: bool = False
 
     def path_in_store(self, namespace: str, name: str) -> str:
         """Return `path`, or its default for the cluster with this name."""
@@ -242,7 +244,9 @@ class RestoreSettings:
     def advice(self, field: str) -> str:
         """Return how a user sets `field`, such as `path`. The source of an EtcdRestore can't be changed."""
         inside = "backup." if field in {"storeName", "path", "identitySecretName", "skipHashCheck", "target"} else ""
-        if self.target is not None and field in {"storeName", "path"}:
+        if self.or_newer and field in {"storeName", "path", "identitySecretName"}:
+            inside = "volumes.orNewer."
+        elif self.target is not None and field in {"storeName", "path"}:
             field = f"target.{field}"
         if not self.in_place:
             return f"set bootstrap.restore.{field}"

@@ -175,6 +175,7 @@ class Reason(Word):
     ENABLED = "Enabled", "The operator can read nodes."
     NODES_FORBIDDEN = "NodesForbidden", "The operator isn't allowed to read nodes."
     DATA_ROLLED_BACK = "DataRolledBack", "A quorum has returned a lower revision than the operator had seen."
+    DATA_MAY_BE_OLD = "DataMayBeOld", "The volumes may be old copies, and no restore has compared them yet."
     NO_ROLLBACK = "NoRollback", "No quorum has returned a lower revision than before."
     ROLLBACK_ACCEPTED = "RollbackAccepted", "A user has accepted the last rollback."
     BACKED_UP = "BackedUp", "Backups are recent, and one passed a restore test."

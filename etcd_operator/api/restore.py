@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Self
 
@@ -31,7 +31,10 @@ FINAL_PHASES = frozenset({InPlacePhase.COMPLETE, InPlacePhase.REJECTED})
 
 @dataclass(frozen=True, slots=True)
 class RestoreSpec:
-    """The spec of an EtcdRestore. `cluster_id` identifies the cluster to replace."""
+    """The spec of an EtcdRestore. `cluster_id` identifies the cluster to replace.
+
+    `or_newer` is restored instead of the volumes in `source` if it has more data.
+    """
 
     cluster_name: str
     cluster_id: int
@@ -39,6 +42,9 @@ class RestoreSpec:
     paused: bool = False
     stop_first: bool = False
     stopped_nodes: tuple[str, ...] = ()
+    or_newer: RestoreSettings | None = None
+    skip_volumes: tuple[str, ...] = ()
+    skip_store: bool = False
 
     @property
     def uses_own_volumes(self) -> bool:
@@ -68,4 +74,19 @@ class RestoreSpec:
             paused=spec["paused"],
             stop_first=spec["stopFirst"],
             stopped_nodes=tuple(spec.get("stoppedNodes", ())),
+            or_newer=_in_store(source, volumes["orNewer"]) if volumes and "orNewer" in volumes else None,
+            skip_volumes=tuple(spec.get("skipVolumes", ())),
+            skip_store=spec.get("skipStore", False),
         )
+
+
+def _in_store(source: RestoreSettings, where: Json) -> RestoreSettings:
+    return replace(
+        source,
+        volumes=None,
+        store_name=where["storeName"],
+        path=where["path"],
+        target=RestoreTarget.parse(where) if "revision" in where else None,
+        identity_secret_name=where.get("identitySecretName"),
+        or_newer=True,
+    )

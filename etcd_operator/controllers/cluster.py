@@ -211,7 +211,8 @@ class ClusterReconciler(Reconciler["Observation"]):
         observed = await with_certificates(self.kube, self.shake_hands, observed, self.cluster_domain)
         self._node_names = frozenset(() if isinstance(observed.nodes, Unknown) else observed.nodes)
         unsaved = observed.cluster.meta.uid in self.memory.ever.unsaved
-        return replace(observed, findings=self.history.learn(observed, results), revision_unsaved=unsaved)
+        findings, last_seen = self.history.learn(observed, results), self.memory.last_seen(observed)
+        return replace(observed, findings=findings, revision_unsaved=unsaved, last_seen=last_seen)
 
     def decide(self, observed: Observation, *, restricted: bool) -> Decision:
         """See `Reconciler.decide`. If `restricted`, only the steps of `plan.unsaved` are planned."""

@@ -101,6 +101,9 @@ class Observation:
 
     `limit_reached` is the operator's limit on defragmentations and rotations if other clusters use it up, otherwise 0.
     `revision_unsaved` is whether the Lease lacks the cluster's highest revision.
+
+    `earlier_backups` are those of earlier EtcdClusters with this name. While the record has no members that clients
+    could reach, `last_seen` is the highest revision of the cluster that has left objects behind.
     """
 
     cluster: Cluster
@@ -137,6 +140,8 @@ class Observation:
     source_secrets: SourceSecrets = field(default_factory=SourceSecrets)
     limit_reached: int = 0
     revision_unsaved: bool = False
+    earlier_backups: tuple[Backup, ...] = ()
+    last_seen: KnownRevision | None = None
 
     @property
     def current_endpoint(self) -> Endpoint | None:

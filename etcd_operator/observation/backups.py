@@ -55,6 +55,7 @@ class Backup:
     check: StoreCheck | None = None
     after_rollback: str = ""
     reason: str = ""
+    cluster_uid: str = ""
 
     @property
     def finished(self) -> bool:

@@ -18,7 +18,8 @@ if TYPE_CHECKING:
 class KnownRevision:
     """A member's revision, and when it was observed. `cluster_id` is None if an earlier release has saved it.
 
-    `after` is the rollback that a user had accepted by then (`MembershipRecord.accepted_rollback`).
+    `after` is the rollback that a user had accepted by then (`MembershipRecord.accepted_rollback`). `confirmed_at`
+    is when this process has last observed the same revision.
     """
 
     member: str
@@ -26,6 +27,12 @@ class KnownRevision:
     at: datetime
     cluster_id: int | None = None
     after: str = ""
+    confirmed_at: datetime | None = field(default=None, compare=False)
+
+    @property
+    def last_at(self) -> datetime:
+        """The last time at which a member is known to have reported the revision."""
+        return self.confirmed_at or self.at
 
 
 @dataclass(frozen=True, slots=True)

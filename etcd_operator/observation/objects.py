@@ -72,7 +72,7 @@ class Claim:
     `bound` is whether it has a volume, or is about to, which may have data. `lost` is whether Kubernetes reports that
     the volume is gone. `node` is the node for which the volume was created, if known. `size` is the requested size in
     bytes, and `capacity` the actual one, None before there is a volume. `expansion_message` is what Kubernetes reports
-    about an expansion.
+    about an expansion. `node_local` is whether only one node can mount the PersistentVolume; None if it wasn't read.
     """
 
     meta: Meta
@@ -85,6 +85,9 @@ class Claim:
     size: int = 0
     capacity: int | None = None
     expansion_message: str = ""
+    created: datetime | None = None
+    volume_name: str | None = None
+    node_local: bool | None = None
 
     @property
     def volume_bytes(self) -> int:

@@ -24,8 +24,12 @@ FRESH = timedelta(seconds=30)
 
 @dataclass(slots=True)
 class Backups:
-    """The EtcdBackups and the EtcdBackupStore of one cluster, with the times when they were read."""
+    """The EtcdBackups and the EtcdBackupStore of one cluster, with the times when they were read.
 
+    `earlier` are the backups of earlier EtcdClusters with the same name, as of the last read.
+    """
+
+    earlier: tuple[Backup, ...] = ()
     _known: tuple[datetime, tuple[Backup, ...]] | None = None
     _store: tuple[datetime, str, StoreSpec | None] | None = None
     _stored: tuple[datetime, tuple[StoredBackup, ...]] | None = None
@@ -40,9 +44,11 @@ class Backups:
             return ()
         if self._known is None or not timedelta(0) <= now - self._known[0] < FRESH:
             try:
-                found = await backups_of(kube, cluster.namespace, cluster.meta.name, cluster.meta.uid)
+                named = await _named(kube, cluster.namespace, cluster.meta.name)
             except (Refused, NotFound, ServerFailed) as error:
                 return Unknown(error.message)
+            found = tuple(each for each in named if each.cluster_uid in {"", cluster.meta.uid})
+            self.earlier = tuple(each for each in named if each.cluster_uid not in {"", cluster.meta.uid})
             self._known = (now, found) if all(backup.finished for backup in found) else None
             return found
         return self._known[1]
@@ -79,5 +85,8 @@ class Backups:
 
 async def backups_of(kube: Kube, namespace: str, name: str, uid: str) -> tuple[Backup, ...]:
     """Read the EtcdBackups of the cluster with this `uid`, ignoring earlier clusters with the same name."""
-    bodies = await kube.list(Kind.BACKUP, namespace, fields=f"spec.clusterName={name}")
-    return tuple(parse.backup(body) for body in bodies if parse.cluster_uid(body) in {"", uid})
+    return tuple(each for each in await _named(kube, namespace, name) if each.cluster_uid in {"", uid})
+
+
+async def _named(kube: Kube, namespace: str, name: str) -> list[Backup]:
+    return list(map(parse.backup, await kube.list(Kind.BACKUP, namespace, fields=f"spec.clusterName={name}")))

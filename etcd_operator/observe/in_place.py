@@ -49,11 +49,14 @@ def is_wanted(restore: Json) -> bool:
 
 
 def running_source(cluster: Cluster, restores: tuple[RestoreRequest, ...] | Unknown) -> RestoreSettings | None:
-    """Return the source of the EtcdRestore that is replacing the cluster; None if there is none, or it is unknown."""
+    """Return the source of the EtcdRestore that is replacing the cluster; None if there is none, or it is unknown.
+
+    With `volumes.orNewer`, that is the one in the store.
+    """
     run = cluster.record.in_place
     if run is None or isinstance(restores, Unknown):
         return None
-    return next((request.spec.source for request in restores if request.meta.uid == run.uid), None)
+    return next((each.spec.or_newer or each.spec.source for each in restores if each.meta.uid == run.uid), None)
 
 
 async def read_source_backup(

@@ -25,6 +25,7 @@ from etcd_operator.observe.in_place import read_restores, read_source_backup, ru
 from etcd_operator.observe.objects import observation_of
 from etcd_operator.observe.restore import read_store
 from etcd_operator.observe.running_backups import read_running_backups
+from etcd_operator.observe.volumes import with_locality
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_UID, MARKED, is_replaced
 from etcd_operator.resources.quantity import whole_number
@@ -89,17 +90,20 @@ async def read(
         read_store(kube, cluster, source),
         read_source_backup(kube, cluster, source, (*claims, *found.kept_claims.values())),
     )
+    inspected = {name for name, pod in found.volume_pods.items() if pod.ended is None}
     has_result = any(pod.ended for pod in found.restore_pods.values())
     return replace(
         found,
         pods=_explained(found.pods, causes),
-        claims=_explained(found.claims, causes),
+        claims=await with_locality(kube, _explained(found.claims, causes), inspected),
+        kept_claims=await with_locality(kube, found.kept_claims, inspected),
         restore_pods=_explained(found.restore_pods, causes),
         volume_pods=_explained(found.volume_pods, causes),
         nodes=known,
         classes=classes,
         other_nodes=await nodes.read_any(kube, now=now) if _is_crowded(cluster, found.pods.values(), known) else (),
         backups=saved,
+        earlier_backups=backups.earlier,
         store=store,
         restores=restores,
         source_backup=source_backup,

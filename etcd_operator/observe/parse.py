@@ -60,6 +60,12 @@ def meta(body: Json) -> Meta:
     )
 
 
+def created(body: Json) -> datetime | None:
+    """Return when an object was created; None if it hasn't been."""
+    time = body["metadata"].get("creationTimestamp")
+    return datetime.fromisoformat(time) if time else None
+
+
 def cluster(body: Json) -> Cluster:
     """Return the EtcdCluster. Raises KeyError or ValueError if it doesn't match the CRD that this operator knows."""
     status = body.get("status", {})
@@ -104,6 +110,7 @@ def backup(body: Json) -> Backup:
         revision=status.get("revision", 0),
         cluster_id=status.get("clusterID", ""),
         after_rollback=status.get("afterRollback", ""),
+        cluster_uid=cluster_uid(body),
         existing_path=status.get("existingPath", ""),
         agreeing=tuple(status["comparison"].get("agreeing", ())) if "comparison" in status else None,
         differing=tuple(status.get("comparison", {}).get("differing", ())),
@@ -156,6 +163,8 @@ def claim(body: Json) -> Claim:
         size=whole_number(spec["resources"]["requests"]["storage"]),
         capacity=None if capacity is None else whole_number(capacity),
         expansion_message=" ".join(filter(None, (condition.get("message", "") for condition in growing))),
+        created=created(body),
+        volume_name=spec.get("volumeName"),
     )
 
 

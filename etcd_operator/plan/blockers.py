@@ -73,7 +73,7 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
     """Return why the cluster doesn't match the spec: cluster-wide problems first, then each member's problems."""
     # The member list of a rolled back cluster may be outdated, and advice that follows from it wrong.
     of_members = _of_guest if state.record.is_guest else _of_membership
-    of_membership = () if state.record.rolled_back else of_members(state)
+    of_membership = () if state.record.has_old_data else of_members(state)
     return (
         *rollback_blockers(state),
         *_of_cas(state),
@@ -157,10 +157,9 @@ def _no_quorum(state: ClusterState) -> str:
     numbers = f"{running} of {len(voters)} members {'is' if running == 1 else 'are'} running{_lost_nodes(state)}"
     # With enough members running, the fault may be between the operator and them.
     what = "has lost its quorum:" if running < quorum(len(voters)) else "has no quorum that responds, although"
-    return (
-        f"The cluster {what} {numbers}. The operator won't change anything. "
-        f"To see your recovery options, run `kubectl etcd restore {state.identity.name}`."
-    )
+    options = f" To see your recovery options, run `kubectl etcd restore {state.identity.name}`."
+    is_restoring = state.takeover.keeps_cas or not state.record.accepts_clients
+    return f"The cluster {what} {numbers}. The operator won't change anything.{'' if is_restoring else options}"
 
 
 def _lost_nodes(state: ClusterState) -> str:

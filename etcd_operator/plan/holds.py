@@ -24,6 +24,7 @@ class Emergency(Enum):
     """A state in which the usual operations are unsafe. The value explains the cause and what ends it."""
 
     ROLLBACK = "the data was rolled back, and a user has to accept that or restore the cluster"
+    COPIED = "the volumes may be old copies, and a user has to choose the data with kubectl etcd recover"
     DATA_DIFFERS = "the members have different data"
     DATA_IN_DOUBT = "the members may have different data"
     RESTORE_PREPARING = "an EtcdRestore is being prepared or is paused (let it finish, or delete it)"
@@ -82,6 +83,7 @@ _NEEDS_A_CLUSTER = frozenset(
 FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
     # A restore needs a usable CA, so an expired one can be replaced. The rotation then waits for its restarts.
     Emergency.ROLLBACK: frozenset(Operation) - {Operation.ROTATE, Operation.ROTATE_AGAIN},
+    Emergency.COPIED: frozenset(Operation) - {Operation.ROTATE, Operation.ROTATE_AGAIN},
     Emergency.DATA_DIFFERS: _SPREADS_DAMAGE | {Operation.BACK_UP, Operation.STREAM},
     # A backup compares its source with another member, and one member may stay in doubt for days.
     Emergency.DATA_IN_DOUBT: _SPREADS_DAMAGE,
@@ -113,6 +115,8 @@ def recorded_emergencies(record: MembershipRecord) -> Iterator[Emergency]:
         yield Emergency.FIRST_RESTORE
     if record.rolled_back:
         yield Emergency.ROLLBACK
+    if record.copied:
+        yield Emergency.COPIED
     if record.maintenance.hashes.groups:
         yield Emergency.DATA_DIFFERS
     if record.maintenance.hashes.unchecked:

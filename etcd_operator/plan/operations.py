@@ -97,7 +97,7 @@ def _of_pod_patch(state: ClusterState, step: Patch) -> tuple[Operation, ...]:
     record, name = state.record, step.name
     if starts_traffic(step.patch):
         return Operation.ADMIT_CLIENTS, *((Operation.ADMIT_SUSPECT,) if is_suspect(state, name) else ())
-    is_wrong = record.rolled_back or name in (*record.held, *behind(state)) or is_suspect(state, name)
+    is_wrong = record.has_old_data or name in (*record.held, *behind(state)) or is_suspect(state, name)
     is_given_back = withdraws(state, name) or has_unverified_tokens(state)
     return (Operation.RESTART,) if stops_traffic(step.patch) and not is_wrong and not is_given_back else ()
 

@@ -8,6 +8,7 @@ from etcd_operator.api.conditions import Action
 from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.loss import claim_terminating
 from etcd_operator.plan.facts.rollback import behind, what_happened
+from etcd_operator.plan.holds import Emergency
 from etcd_operator.plan.model import Delete, Patch, Plan
 from etcd_operator.plan.rules.certificates import write_secrets
 from etcd_operator.plan.rules.data_state import mark_superseded
@@ -26,6 +27,8 @@ if TYPE_CHECKING:
 def contain_rollback(state: ClusterState) -> Plan | None:
     """Keep clients away and stop held members. Until a user accepts the rollback, only keep the others running."""
     rollback, stops = state.record.rolled_back, hold_members(state)
+    if state.record.copied:  # an election among copies from different moments might choose an older one
+        return stops or Plan(Action.BLOCKED, Emergency.COPIED.value, state.record)
     if rollback is None:
         return stops or mark_superseded(state)
     rules = (apply_objects, write_secrets, set_claim_owner, ensure_pods)
@@ -52,7 +55,7 @@ def _stops(state: ClusterState) -> Iterator[Step]:
         if name in record.held and may_run and not pod.meta.deleting and not claim_terminating(state, name):
             yield Delete(Kind.POD, pod.meta, f"stopping {name}, because its data may be newer than the quorum's data")
         elif (
-            pod.receives_traffic and not pod.meta.deleting and (record.rolled_back or name in (*record.held, *lacking))
+            pod.receives_traffic and not pod.meta.deleting and (record.has_old_data or name in (*record.held, *lacking))
         ):
             patch = {"metadata": {"labels": {SERVING: None}}}
-            yield Patch(Kind.POD, pod.meta, patch, f"{name} gets no traffic, because the data was rolled back")
+            yield Patch(Kind.POD, pod.meta, patch, f"{name} gets no traffic, because its data may be old")

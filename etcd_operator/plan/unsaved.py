@@ -60,7 +60,7 @@ def repair(observed: Observation, *, start_check: OperatorImage, entropy: bytes)
     state = with_rollback(ClusterState(observed, start_check, entropy))
     if not state.record.accepts_clients or state.spec.replicas == 0 or check_preconditions(state) is not None:
         return ()
-    if state.record.is_fenced:
+    if state.record.is_fenced or state.record.copied:
         return ()
     decisions = (rule(state) for rule in _RULES)
     steps = (step for decision in decisions if decision is not None for step in decision.steps)

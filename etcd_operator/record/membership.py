@@ -48,7 +48,7 @@ class MembershipRecord:
 
     `restore` is None if the cluster started empty. `no_backup_at` is then where the store had no backup, empty if none
     was requested. `replaces` are the UIDs of earlier clusters with this name. If it is `recovered`, the cluster has
-    their members and their data, and only its UID is new.
+    their members and their data, and only its UID is new. If that data may be `copied`, it waits for a restore.
 
     A restore `in_place` ends with another record, which lists the `former_clusters`, oldest first. `abandoned` are
     members and their nodes, on which no kubelet has confirmed that they have stopped. `rollback` is the last one.
@@ -70,6 +70,7 @@ class MembershipRecord:
     no_backup_at: str = ""
     replaces: tuple[str, ...] = ()
     recovered: bool = False
+    copied: bool = False
     in_place: InPlace | None = None
     former_clusters: tuple[Replaced, ...] = ()
     abandoned: tuple[tuple[str, str], ...] = ()
@@ -91,6 +92,11 @@ class MembershipRecord:
     def rolled_back(self) -> Rollback | None:
         """The rollback that no user has accepted; None if there is none."""
         return self.rollback if self.rollback is not None and self.rollback.accepted_at is None else None
+
+    @property
+    def has_old_data(self) -> bool:
+        """Whether the members' data is or may be from an earlier time, so that clients are kept away."""
+        return self.copied or self.rolled_back is not None
 
     @property
     def accepted_rollback(self) -> str:

@@ -21,6 +21,17 @@ class RestorePhase(StrEnum):
     COMPLETE = "Complete"
 
 
+class Doubt(StrEnum):
+    """Why revisions and majorities don't show which writes a copy has."""
+
+    COPIED = "Copied"
+    """The volumes may be copies from any earlier time."""
+    ROLLED_BACK = "RolledBack"
+    """Members have run with old data, and may have reused revisions."""
+    DIVERGED = "Diverged"
+    """The copy has writes that a user gave up by accepting a rollback."""
+
+
 @dataclass(frozen=True, slots=True)
 class SourceVolume:
     """The claim from which a cluster is restored, with the end of its log, and the bytes that a copy needs.
@@ -60,6 +71,9 @@ class Restore:
 
     If the source is a `volume`, there is no store. `source_cluster_id` is the cluster that had the data, if known, and
     `authentication` whether it is enabled in the data. With a `target`, the backup is the base of a change stream.
+
+    An EtcdRestore also records its `doubt`, the `unread` claims that may have newer data, and the `stored_revision`
+    that it has found in the store, which the replayed volume has to reach.
     """
 
     store_name: str
@@ -76,6 +90,9 @@ class Restore:
     source_cluster_id: str = ""
     authentication: bool = False
     target: StreamPoint | None = None
+    doubt: Doubt | None = None
+    unread: tuple[str, ...] = ()
+    stored_revision: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,6 +123,9 @@ def read_restore(saved: Json, *, complete: bool) -> Restore:
         source_cluster_id=saved.get("sourceClusterID", ""),
         authentication=saved.get("authentication", False),
         target=target and StreamPoint(*(target[name] for name in _TARGET_FIELDS)),
+        doubt=Doubt(saved["doubt"]) if "doubt" in saved else None,
+        unread=tuple(saved.get("unread", ())),
+        stored_revision=saved.get("storedRevision", 0),
     )
 
 
@@ -121,16 +141,15 @@ def restore_status(restore: Restore) -> Json:
         "newRevision": restore.new_revision,
         "phase": str(restore.phase),
     }
-    if restore.missing_user:
-        fields["missingUser"] = restore.missing_user
-    if restore.copies:
-        fields["copies"] = list(restore.copies)
-    if restore.volume is not None:
-        fields["volume"] = dict(zip(_VOLUME_FIELDS, astuple(restore.volume), strict=True))
-    if restore.target is not None:
-        fields["target"] = dict(zip(_TARGET_FIELDS, astuple(restore.target), strict=True))
-    if restore.source_cluster_id:
-        fields["sourceClusterID"] = restore.source_cluster_id
-    if restore.authentication:
-        fields["authentication"] = True
-    return fields
+    optional = {
+        "missingUser": restore.missing_user,
+        "copies": list(restore.copies),
+        "volume": restore.volume and dict(zip(_VOLUME_FIELDS, astuple(restore.volume), strict=True)),
+        "target": restore.target and dict(zip(_TARGET_FIELDS, astuple(restore.target), strict=True)),
+        "sourceClusterID": restore.source_cluster_id,
+        "authentication": restore.authentication,
+        "doubt": restore.doubt and str(restore.doubt),
+        "unread": list(restore.unread),
+        "storedRevision": restore.stored_revision,
+    }
+    return fields | {name: value for name, value in optional.items() if value}

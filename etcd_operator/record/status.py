@@ -45,6 +45,7 @@ def read_record(status: Json) -> MembershipRecord:
         no_backup_at=saved.get("noBackupAt", ""),
         replaces=tuple(saved.get("replaces", ())),
         recovered=saved.get("recovered", False),
+        copied=saved.get("copied", False),
         in_place=_in_place(status["inPlace"]) if "inPlace" in status else None,
         former_clusters=tuple(
             Replaced(int(each["clusterID"], 16), each["restoreUID"], each["version"], each["lastRevision"])
@@ -122,6 +123,7 @@ def _membership_status(record: MembershipRecord) -> Json:
         "noBackupAt": record.no_backup_at,
         "replaces": list(record.replaces),
         "recovered": record.recovered,
+        "copied": record.copied,
         "replaced": [
             {
                 "clusterID": hex_id(each.cluster_id),

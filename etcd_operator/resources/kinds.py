@@ -29,6 +29,7 @@ class Kind(Enum):
     JOB = Resource("batch/v1", "Job", "jobs")
     POD = Resource("v1", "Pod", "pods")
     CLAIM = Resource("v1", "PersistentVolumeClaim", "persistentvolumeclaims")
+    VOLUME = Resource("v1", "PersistentVolume", "persistentvolumes")
     SERVICE = Resource("v1", "Service", "services")
     ENDPOINT_SLICE = Resource("discovery.k8s.io/v1", "EndpointSlice", "endpointslices")
     SECRET = Resource("v1", "Secret", "secrets")

@@ -51,6 +51,9 @@ CREATED_FOR = f"{GROUP}/created-for"
 MARKED = f"{GROUP}/marked"
 """The annotation of a replaced cluster's claim on whose volume etcd can't start."""
 
+UNREAD = f"{GROUP}/unread"
+"""The annotation of a claim that a recovery has passed over without reading it, so that it may have newer data."""
+
 DEFRAGMENT = f"{GROUP}/defragment"
 """The annotation with which a user asks for a defragmentation. Each new value starts one."""
 

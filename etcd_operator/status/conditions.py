@@ -12,6 +12,7 @@ from etcd_operator.etcd.client import CORRUPT, NO_SPACE
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.rollback import what_happened
+from etcd_operator.plan.holds import Emergency
 from etcd_operator.resources.data_state import BY_HASH, state_in
 from etcd_operator.status.backups import backup_health
 from etcd_operator.status.health import is_hibernated, member_phase, members, old_voters
@@ -76,8 +77,8 @@ def _available(observed: Observation, plan: Plan, state: Health) -> _Finding:
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
     if closed := _not_started(observed, plan):
         return _Finding(kind, FALSE, *closed)
-    if (rollback := plan.record.rolled_back) is not None:
-        return _Finding(kind, FALSE, Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback))
+    if old := _old_data(observed, plan):
+        return _Finding(kind, FALSE, *old)
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
     return _Finding(kind, *_served(observed, state))
@@ -100,6 +101,12 @@ def _not_started(observed: Observation, plan: Plan) -> tuple[Reason, str] | None
     if is_restoring(plan):
         return Reason.RESTORING, "the cluster is being restored from a backup"
     return Reason.BOOTSTRAPPING, NOT_BOOTSTRAPPED
+
+
+def _old_data(observed: Observation, plan: Plan) -> tuple[Reason, str] | None:
+    if (rollback := plan.record.rolled_back) is not None:
+        return Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback)
+    return (Reason.DATA_MAY_BE_OLD, Emergency.COPIED.value) if plan.record.copied else None
 
 
 def is_restoring(plan: Plan) -> bool:
@@ -180,8 +187,8 @@ def _degraded(observed: Observation, plan: Plan, state: Health) -> _Finding:
         return _Finding(kind, FALSE, Reason.HIBERNATED, HIBERNATED)
     if closed := _not_started(observed, plan):
         return _Finding(kind, FALSE, *closed)
-    if (rollback := plan.record.rolled_back) is not None:
-        return _Finding(kind, TRUE, Reason.DATA_ROLLED_BACK, what_happened(observed.cluster, rollback))
+    if old := _old_data(observed, plan):
+        return _Finding(kind, TRUE, *old)
     if state.has_quorum is None:
         return _Finding(kind, UNKNOWN, Reason.MEMBERS_UNREACHABLE, NO_MEMBER_RESPONDS)
     found = degraded_reason(observed, plan, state)

@@ -198,7 +198,7 @@ def _by_quorum(observed: Observation, plan: Plan, state: Health) -> Phase:
         return Phase.UNKNOWN
     if not state.has_quorum:
         return Phase.NO_QUORUM
-    if degraded_reason(observed, plan, state) is not None:
+    if plan.record.copied or degraded_reason(observed, plan, state) is not None:
         return Phase.DEGRADED
     return Phase.ADOPTING if plan.record.is_guest else Phase.RUNNING
 

@@ -18,7 +18,7 @@ from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import KnownRevision, Unknown
 
 if TYPE_CHECKING:
-    from collections.abc import Container
+    from collections.abc import Container, Iterable
 
     from etcd_operator.api.cluster import Json
     from etcd_operator.observation import Cluster, Observation
@@ -28,6 +28,9 @@ _YEAR_10000 = datetime.max.replace(tzinfo=UTC).timestamp()
 
 COMPRESSED_ABOVE = 16 * 1024
 """Bytes. Smaller texts stay readable, also for earlier releases."""
+
+DELETED_KEPT = 100
+"""For how many deleted EtcdClusters the revision is kept, in case their volumes or copies of them are used again."""
 
 _COMPRESSED = "zlib:"
 
@@ -46,6 +49,7 @@ class HighestRevisions:
 
     _revisions: dict[str, KnownRevision] = field(default_factory=dict)
     unsaved: frozenset[str] = frozenset()
+    _deleted: frozenset[str] = frozenset()
 
     def learn(self, cluster: str, found: KnownRevision | None) -> KnownRevision | None:
         """Save `found` if it is higher than the known revision, and return the highest one, if any.
@@ -56,15 +60,30 @@ class HighestRevisions:
         if found is not None and (known is None or _supersedes(found, known)):
             self._revisions[cluster] = found
             return found
+        if found and known and found.revision == known.revision and found.last_at > known.last_at:
+            known = self._revisions[cluster] = replace(known, confirmed_at=found.last_at)
         return known
 
     def forget(self, cluster: str) -> None:
         """Forget the revision of a cluster whose rollback a user has accepted."""
-        self.retain_only(self._revisions.keys() - {cluster})
+        self._revisions = {uid: found for uid, found in self._revisions.copy().items() if uid != cluster}
 
     def retain_only(self, clusters: Container[str]) -> None:
-        """Forget all other clusters."""
-        self._revisions = {cluster: found for cluster, found in self._revisions.copy().items() if cluster in clusters}
+        """Forget all other clusters, except those that were deleted last."""
+        known = self._revisions.copy()
+        deleted = sorted((uid for uid in known if uid not in clusters), key=lambda uid: known[uid].last_at)
+        self._deleted = frozenset(deleted[-DELETED_KEPT:])
+        self._revisions = {uid: found for uid, found in known.items() if uid in clusters or uid in self._deleted}
+
+    def latest(self, clusters: Iterable[str]) -> KnownRevision | None:
+        """Return what was last seen of these EtcdClusters, or of the same etcd cluster under a later UID."""
+        ids = {self._revisions[uid].cluster_id for uid in clusters if uid in self._revisions} - {None}
+        found = (each for each in self._revisions.values() if each.cluster_id in ids)
+        return max(found, key=lambda each: each.last_at) if ids else None
+
+    def _in_order(self) -> list[tuple[str, KnownRevision]]:
+        """Deleted clusters come last, so they are the first that a full Lease leaves out."""
+        return sorted(self._revisions.copy().items(), key=lambda pair: (pair[0] in self._deleted, pair[0]))
 
     def text(self, *, max_bytes: int) -> tuple[str, int]:
         """Return it in at most `max_bytes` bytes, and the number of clusters that were left out.
@@ -72,7 +91,7 @@ class HighestRevisions:
         It is compact JSON: UID to revision, member, seconds since the epoch, cluster ID and accepted rollback. A long
         text is compressed. The last UIDs are left out, a tenth at a time, so that the same clusters are each time.
         """
-        entries = [(cluster, _entry(found)) for cluster, found in sorted(self._revisions.copy().items())]
+        entries = [(cluster, _entry(found)) for cluster, found in self._in_order()]
         count = len(entries)
         while len(text := _encoded(dict(entries[:count]))) > max_bytes and count:
             count = count * 9 // 10
@@ -80,7 +99,7 @@ class HighestRevisions:
 
     def saved(self, *, left_out: int | None) -> None:
         """Take note of a renewal of the Lease. `left_out` is from `text`; None if the Lease didn't take the text."""
-        clusters = [] if left_out == 0 else sorted(self._revisions.copy())
+        clusters = [] if left_out == 0 else [uid for uid, _ in self._in_order()]
         self.unsaved = frozenset(clusters if left_out is None else clusters[-left_out:])
 
     def take_over(self, text: str) -> None:
@@ -168,6 +187,13 @@ class LastKnownState:
         current = (each for each in valid if not _is_given_up(each, cluster))
         return max(current, key=lambda each: each.revision, default=None)
 
+    def last_seen(self, observed: Observation) -> KnownRevision | None:
+        """Return the highest revision of the cluster whose objects remain, if the status or the UID was lost."""
+        cluster = observed.cluster
+        if cluster.record.accepts_clients and observed.services and cluster.record.voters:
+            return None
+        return self.ever.latest({cluster.meta.uid, *(each.cluster_uid.partition(".")[0] for each in observed.unowned)})
+
     def learn(self, observed: Observation) -> None:
         """Save what members report now. Data of an earlier cluster with the same name is dropped."""
         cluster, record = observed.cluster.meta.uid, observed.cluster.record
@@ -191,7 +217,11 @@ class LastKnownState:
     def _known(self, cluster: Cluster) -> KnownRevision | None:
         if cluster.meta.uid != self._cluster:
             self._cluster, self.last, self.highest = cluster.meta.uid, {}, None
-        return self.ever.learn(self._cluster, self.highest)
+        known, record = self.ever.learn(self._cluster, self.highest), cluster.record
+        earlier = self.ever.latest(record.replaces) if known is None and record.recovered else None
+        if earlier is not None and earlier.cluster_id == record.cluster_id and not _is_given_up(earlier, cluster):
+            return self.ever.learn(self._cluster, earlier)
+        return known
 
 
 def _is_given_up(known: KnownRevision, cluster: Cluster) -> bool:

@@ -5,263 +5,191 @@ It only reports. The operator never restores without being asked.
 
 from __future__ import annotations
 
+import json
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import API_VERSION
-from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
-from etcd_operator.etcd.quorum import quorum
-from etcd_operator.observation import Cause, Unknown
-from etcd_operator.plan.facts.in_place import earlier_claims, earlier_cluster_id
-from etcd_operator.plan.facts.rollback import accept_command, candidates, what_happened
-from etcd_operator.plan.facts.stream import streamed_revision
-from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState, state_in
-from etcd_operator.resources.quantity import count
+from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.evidence import evidence
+from etcd_operator.plan.facts.in_place import earlier_claims
+from etcd_operator.plan.facts.rollback import accept_command, what_happened
+from etcd_operator.recovery.copies import NO_ID, Medium
+from etcd_operator.recovery.inventory import why_gone
+from etcd_operator.recovery.loss import UNTIL_READ
+from etcd_operator.recovery.options import Way, assess
+from etcd_operator.resources.data_state import DataState, state_in
 from etcd_operator.status.last_known import of_all, of_member
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
     from etcd_operator.api.cluster import Json
-    from etcd_operator.observation import Backup, Observation
+    from etcd_operator.observation import Cluster, Observation
     from etcd_operator.plan.model import Plan
-    from etcd_operator.record import Rollback
+    from etcd_operator.recovery.copies import Copy
+    from etcd_operator.recovery.options import Assessment, Option
     from etcd_operator.status.last_known import LastKnownState
+
+_WITHOUT_IDS = (
+    "These claims have no label with the cluster ID. To restore from one of them, apply an EtcdRestore with "
+    'volumes.claimName. If you don\'t know the ID, set both IDs to "0". The status of the EtcdRestore then shows the '
+    "ID on the volume."
+)
+_WITH_ADOPTION = (
+    (
+        "If the adoption was complete, delete this EtcdCluster, which keeps these volumes. Apply it again without "
+        "bootstrap.adopt and tls.peer, and the status shows how to restore them."
+    ),
+    "If old members still serve, they have the newest data. Set bootstrap.replaces, and the adoption starts again.",
+)
+_NO_COPY = (
+    "No usable copy of the current data is known. To look for backups in a store, run `etcd-backup list`. To start "
+    "again without data, delete the EtcdCluster, and apply it with its UID in bootstrap.replaces."
+)
 
 
 def recovery(observed: Observation, plan: Plan, memory: LastKnownState) -> Json | None:
-    """Return the field; None unless a lost quorum, a rollback or an earlier cluster's volumes block the plan."""
-    reasons = {blocker.reason for blocker in plan.blocked}
-    if plan.record.in_place is not None or observed.cluster.has_source:
+    """Return the field; None unless the quorum, the data or the status is lost."""
+    record, reasons = plan.record, {blocker.reason for blocker in plan.blocked}
+    if record.in_place is not None or not (reasons or record.rolled_back):
         return None
-    if (rollback := plan.record.rolled_back) is not None:
-        return _rolled_back(observed, rollback)
-    if BlockReason.NO_QUORUM in reasons and plan.record.accepts_clients:
-        return _without_quorum(observed, hex_id(plan.record.cluster_id or 0), memory)
-    if BlockReason.EARLIER_VOLUMES not in reasons or not (claims := sorted(earlier_claims(observed))):
-        return None
-    left = ", ".join(f"{name}{_remark(_state(observed, name))}" for name in claims)
-    message, cluster_id = f"A deleted EtcdCluster has left {left}.\n", earlier_cluster_id(observed)
-    if cluster_id is None:
-        way = (
-            "These claims have no label with the cluster ID. To restore from one of them, apply an EtcdRestore with "
-            'volumes.claimName. If you don\'t know the ID, set both IDs to "0". The status of the EtcdRestore then '
-            "shows the ID on the volume."
-        )
-        return {"plan": f"{message}1. {way}\n"}
-    way = "Restore from these volumes (status.recovery.fromVolumes)."
-    return {"plan": f"{message}1. {way}\n", "fromVolumes": _from_volumes(observed, cluster_id)}
-
-
-def _without_quorum(observed: Observation, cluster_id: str, memory: LastKnownState) -> Json:
-    record, status = observed.cluster.record, observed.cluster.status
-    highest = (of_all(memory, status) or {}).get("revision")
-    gone = {name: why for name in record.all_members if (why := _why_gone(observed, name))}
-    away = {name: node for name in record.all_members if name not in gone and (node := _lost_node(observed, name))}
-    bad = {name: found for name in record.all_members if name not in gone and (found := _state(observed, name))}
-    lines = [
-        f"{name}  {gone.get(name) or _survivor(observed, name, away.get(name), memory)}{_remark(bad.get(name))}"
-        for name in record.all_members
-    ]
-    lines += [] if highest is None else [f"The highest revision seen is {highest}."]
-    nodes, needed = ", ".join(sorted(set(away.values()))), quorum(len(record.voters))
-    good = [name for name in record.voters if name not in gone and name not in bad]
-    left = record.named & observed.claims.keys() - gone.keys()
-    unusable = {name for name in left if _state(observed, name) in ONLY_IF_NAMED}
-    ways: list[str] = []
-    if len(good) >= needed:
-        ways.append(f"Bring {nodes or 'the members'} back. No data is lost.")
-    if left - unusable - away.keys():
-        first = f"Power off {nodes}, and restore" if nodes else "Restore"
-        whole = len([name for name in good if name not in away]) >= needed
-        loss = "No data is lost" if whole else "The most recent writes are lost if they hadn't reached these volumes"
-        ways.append(f"{first} from the volumes (status.recovery.fromVolumes). {loss}.")
-    elif left - unusable:
-        ways.append(f"Bring {nodes} back, and restore from the volumes (status.recovery.fromVolumes).")
-    elif left:
-        ways.append(
-            "Restore from a volume whose data may be wrong (status.recovery.fromVolumes). Add the volume's name as "
-            "claimName."
-        )
-    comment = "" if left - unusable else f"\n    # claimName: {' or '.join(sorted(left))}"
-    fields = {"fromVolumes": _from_volumes(observed, cluster_id, comment)} if left else {}
-    way, from_backup = _backup_way(observed, cluster_id)
-    streamed, from_stream = _latest_write(observed, highest, _best_volume(observed, good, memory))
-    return {"plan": _text(lines, [*ways, *streamed, way]), **fields, **from_stream, **from_backup}
-
-
-def _rolled_back(observed: Observation, rollback: Rollback) -> Json:
+    observed = replace(observed, cluster=replace(observed.cluster, record=record))
     cluster = observed.cluster
-    cluster_id, ways, fields = hex_id(cluster.record.cluster_id or 0), list[str](), dict[str, str]()
-    newer = [name for name in candidates(cluster, rollback) if not _why_gone(observed, name)]
-    if newer:
+    if not reasons.isdisjoint({BlockReason.STALE_OBJECT, BlockReason.STATUS_LOST}):
+        command = f"kubectl etcd recover {cluster.meta.name} -n {cluster.namespace} --dry-run"
+        return {"plan": _text([], [f"Compare the copies of the data: {command}"]), **_last_seen(observed)}
+    if (rollback := record.rolled_back) is not None:
+        seen = f"Before the rollback, {rollback.member} had reported revision {rollback.expected}."
+        return _with_options(observed, [f"{what_happened(cluster, rollback)}.", seen])
+    if BlockReason.NO_QUORUM in reasons and record.accepts_clients and not cluster.has_source:
+        lines = [f"{name}  {_member(observed, name, memory)}{_remark(observed, name)}" for name in record.all_members]
+        highest = (of_all(memory, cluster.status) or {}).get("revision")
+        return _with_options(observed, lines + ([f"The highest revision seen is {highest}."] if highest else []))
+    if BlockReason.EARLIER_VOLUMES not in reasons:
+        return None
+    left = ", ".join(f"{name}{_remark(observed, name)}" for name in sorted(earlier_claims(observed)))
+    return _with_options(observed, [f"A deleted EtcdCluster has left {left}."]) | _last_seen(observed)
+
+
+def _last_seen(observed: Observation) -> Json:
+    if (seen := observed.etcd.highest or observed.last_seen) is None:
+        return {}
+    saved = observed.cluster.status.get("recovery", {}).get("lastSeen", {})
+    found = {"clusterID": hex_id(seen.cluster_id or 0), "revision": seen.revision, "member": seen.member}
+    at = saved["at"] if found.items() <= saved.items() else timestamp(seen.last_at)  # members may still answer
+    return {"lastSeen": found | {"at": at} | ({"afterRollback": seen.after} if seen.after else {})}
+
+
+def _with_options(observed: Observation, lines: list[str]) -> Json:
+    cluster, found = observed.cluster, assess(evidence(observed))
+    if cluster.checks_source or found.history.cluster_id == NO_ID:
+        return {"plan": _text(lines, _WITH_ADOPTION if cluster.checks_source else [_WITHOUT_IDS])}
+    options = {way: each for way, each in found.options.items() if _is_offered(cluster, way, each)}
+    ways = [_sentence(cluster, way, each) for way, each in options.items() if each.source]
+    fields: Json = {f"from{way}": _manifest(cluster, found, way, it.source) for way, it in options.items() if it.source}
+    volumes = [it for it in found.copies if it.medium is Medium.VOLUME and found.history.includes(it) and not it.flaw]
+    if volumes and Way.VOLUMES not in found.options and not cluster.has_source:
         ways.append(
-            f"Restore from the volume of {' or '.join(newer)} (status.recovery.fromVolumes). If that volume has the "
-            "missing writes, they are recovered, and the writes made after the rollback are lost. If that volume "
-            "isn't newer, the operator uses the most up-to-date of the other volumes."
+            "Restore a volume whose data may be wrong (status.recovery.fromVolumes). Add its name as claimName."
         )
-        comment = f"  # {' or '.join(newer)}, if it is newer"
-        fields["fromVolumes"] = _from_volumes(observed, cluster_id, comment)
-    streamed, from_stream = _before_rollback(observed, rollback)
-    ways, fields = [*ways, *streamed], fields | from_stream
-    way, from_backup = _backup_way(observed, cluster_id)
-    ways += [
-        way,
-        f"Accept the data loss, and continue from revision {rollback.found}: {accept_command(cluster, rollback)}",
-    ]
-    seen = f"Before the rollback, {rollback.member} had reported revision {rollback.expected}."
-    lines = [f"{what_happened(cluster, rollback)}.", seen]
-    return {"plan": _text(lines, ways), **fields, **from_backup}
-
-
-def _latest_write(observed: Observation, highest: int | None, volumes: int | None) -> tuple[list[str], Json]:
-    """Compare the change stream with the `highest` revision seen, and with that of the best surviving volume."""
-    revision = streamed_revision(observed, observed.cluster.record.epoch)
-    if revision is None:
-        return [], {}
-    way = "Restore the latest write of the change stream (status.recovery.fromStream)."
-    way += f" It has revision {revision}." if revision else ""
-    if highest is not None and highest > revision > 0:
-        way += f" Data loss: at least {count(highest - revision, 'revision')}."
-    else:
-        way += (
-            f" Data loss: possibly the writes {'of the last seconds' if revision else 'since the stream has stopped'}."
+        manifest = _manifest(cluster, found, Way.VOLUMES, {"volumes": {"clusterID": found.history.cluster_id}})
+        fields["fromVolumes"] = f"{manifest}    # claimName: {' or '.join(each.name for each in volumes)}\n"
+    best = found.recommended if found.recommended in options else None
+    loss = found.comparison.loss if best is None else options[best].loss
+    if (rollback := cluster.record.rolled_back) is not None:
+        accept = (
+            f"Accept the data loss ({options[Way.MEMBERS].loss.message}), and continue from revision {rollback.found}"
         )
-    if volumes is not None and revision:
-        verdict = "the stream may be newer" if revision > volumes else "it has everything that the stream has"
-        way += f" The best volume was last seen with revision {volumes}, so {verdict}."
-    return _from_stream(observed, way, "latest: true")
+        if "fromVolumes" in fields and (newer := _newer(volumes)):
+            fields["fromVolumes"] += f"    # {newer}, if it is newer\n"
+        ways.append(f"{accept}: {accept_command(cluster, rollback)}")
+    elif found.history.has_majority(volumes):
+        best, loss = Way.MEMBERS, UNTIL_READ
+        nodes = sorted({node.name for each in volumes if (node := observed.lost_node_of(each.name))})
+        ways.insert(0, f"Bring {', '.join(nodes) or 'the members'} back. Data loss: {loss.message}.")
+    others = {(each.medium, each.cluster_id): each for each in found.comparison.diverged}.values()
+    if others or (not ways and any(each.replaced and not each.flaw for each in found.copies)):
+        lines = [*lines, f"There are copies of other histories. `kubectl etcd restore {cluster.meta.name}` lists them."]
+    lists = {"unexamined": _entries(found.comparison.unexamined), "diverged": _entries(others)}
+    fields |= {"plan": _text(lines, ways or [_NO_COPY]), "recommended": best and str(best), "dataLoss": loss.to_json()}
+    return {name: value for name, value in (fields | lists).items() if value}
 
 
-def _before_rollback(observed: Observation, rollback: Rollback) -> tuple[list[str], Json]:
-    """The stream may have begun a new timeline since, so the target is a revision."""
-    revision = streamed_revision(observed, observed.cluster.record.epoch)
-    if not revision or revision <= rollback.found:
-        return [], {}
-    way = f"Restore the change stream up to revision {revision} (status.recovery.fromStream). "
-    way += "Data loss: the writes made after the rollback"
-    way += (
-        f", and at least {count(rollback.expected - revision, 'revision')} from before it."
-        if rollback.expected > revision
-        else "."
-    )
-    return _from_stream(observed, way, f"revision: {revision}")
+def _is_offered(cluster: Cluster, way: Way, option: Option) -> bool:
+    """An adoption can't be restored, and after a rollback the members already have what is on outdated volumes."""
+    is_same = cluster.record.rolled_back and all(each.state is DataState.OUTDATED for each in option.copies)
+    return way is Way.MEMBERS or not (cluster.has_source or is_same)
 
 
-def _from_stream(observed: Observation, way: str, target: str) -> tuple[list[str], Json]:
-    cluster, settings = observed.cluster, observed.cluster.spec.backup
-    if settings is None:
-        return [], {}
-    fields = (
-        f'storeName: "{settings.store_name}"',
-        f"path: {cluster.namespace}/{cluster.meta.name}/{cluster.meta.uid}",
-        target,
-    )
-    source = "backup:\n    target:" + "".join(f"\n      {each}" for each in fields) + f"\n    {_identity(observed)}"
-    return [way], {"fromStream": _manifest(observed, hex_id(cluster.record.cluster_id or 0), "stream", source)}
+def _sentence(cluster: Cluster, way: Way, option: Option) -> str:
+    newer = _newer(option.copies)
+    what = {
+        Way.NEWEST: "from the volumes or the store, whichever has more data",
+        Way.VOLUMES: f"from the volume of {newer}, if it is newer"
+        if cluster.record.rolled_back
+        else "from the volumes",
+        Way.STREAM: "the change stream",
+        Way.BACKUP: f"the backup of {option.copies[0].time}",
+    }
+    return f"Restore {what[way]} (status.recovery.from{way}). Data loss: {option.loss.message}."
 
 
-def _best_volume(observed: Observation, members: list[str], memory: LastKnownState) -> int | None:
-    saved = {each["name"]: each for each in observed.cluster.status.get("members", ())}
-    known = (of_member(memory, name, saved.get(name, {})) for name in members)
-    return max((each["revision"] for each in known if each is not None), default=None)
+def _newer(volumes: Iterable[Copy]) -> str:
+    return " or ".join(each.name for each in volumes if each.state is not DataState.OUTDATED)
 
 
-def _backup_way(observed: Observation, cluster_id: str) -> tuple[str, Json]:
-    backup = _newest_backup(observed, cluster_id)
-    if backup is None or backup.saved_at is None:
-        return "No EtcdBackup of this cluster is known. To list the backups in a store, run `etcd-backup list`.", {}
-    way = (
-        f"Restore the backup of {timestamp(backup.saved_at)} (status.recovery.fromBackup). All writes after revision "
-        f"{backup.revision} are lost."
-    )
-    return way, {"fromBackup": _from_backup(observed, cluster_id, backup)}
+def _entries(copies: Iterable[Copy]) -> list[Json]:
+    return [each.to_json() for each in copies]
 
 
-def _text(lines: list[str], ways: list[str]) -> str:
+def _text(lines: list[str], ways: Iterable[str]) -> str:
     numbered = (f"{number}. {way}" for number, way in enumerate(ways, 1))
     return "".join(f"{line}\n" for line in (*lines, *numbered))
 
 
-def _why_gone(observed: Observation, member: str) -> str:
-    """Return why the member's data is lost; empty if it may be there."""
-    claim, pod = observed.claims.get(member), observed.pods.get(member)
-    if claim is None or claim.lost:
-        return "claim gone" if claim is None else "volume gone"
-    if claim.meta.deleting and (pod is None or pod.meta.deleting):  # only a Pod keeps such a claim
-        return "claim being deleted"
+def _remark(observed: Observation, name: str) -> str:
+    """Return what the claim says about its data."""
+    claim = observed.claims.get(name) or observed.kept_claims.get(name)
+    state = claim and state_in(claim.meta.annotations)
+    return f" ({state.meaning})" if state else ""
+
+
+def _member(observed: Observation, member: str, memory: LastKnownState) -> str:
+    view, pod, node = observed.etcd.views.get(member), observed.pods.get(member), observed.lost_node_of(member)
+    if gone := why_gone(observed.claims.get(member), pod):
+        return gone
     if pod is not None and pod.problem is not None and pod.problem.revision is not None:
         return f"volume from an earlier time, revision {pod.problem.revision}"
-    cause = None if pod is None or pod.problem is None else pod.problem.cause
-    return {Cause.DATA_LOST: "volume empty", Cause.DATA_CORRUPTED: "data damaged"}.get(cause, "") if cause else ""
-
-
-def _state(observed: Observation, name: str) -> DataState | None:
-    """Return what the claim says about its data."""
-    claim = observed.claims.get(name) or observed.kept_claims[name]
-    return state_in(claim.meta.annotations)
-
-
-def _remark(state: DataState | None) -> str:
-    return "" if state is None else f" ({state.meaning})"
-
-
-def _lost_node(observed: Observation, member: str) -> str | None:
-    node = observed.lost_node_of(member)
-    return None if node is None else node.name
-
-
-def _survivor(observed: Observation, member: str, lost_node: str | None, memory: LastKnownState) -> str:
-    view, pod = observed.etcd.views.get(member), observed.pods.get(member)
     if view is not None and not isinstance(view.status, Unknown):
         return f"running, revision {view.status.revision}"
     saved: Json = next((each for each in observed.cluster.status.get("members", ()) if each["name"] == member), {})
     known = of_member(memory, member, saved)
     state = "not responding" if pod is not None and pod.running else "not running"
-    state = state if lost_node is None else f"node {lost_node} not ready"
+    state = state if node is None else f"node {node.name} not ready"
     return state if known is None else f"{state}, last seen with revision {known['revision']}"
 
 
-def _newest_backup(observed: Observation, cluster_id: str) -> Backup | None:
-    """Return the newest backup of this cluster that hasn't failed its restore test."""
-    ids = {cluster_id} if observed.cluster.record.former_clusters else {cluster_id, ""}
-    backups = () if isinstance(observed.backups, Unknown) else observed.backups
-    good = (each for each in backups if each.phase is BackupPhase.COMPLETE and each.tested is not False)
-    return max(
-        (each for each in good if each.path and each.cluster_id in ids),
-        key=lambda each: (_is_current(observed, each), each.revision),
-        default=None,
-    )
-
-
-def _is_current(observed: Observation, backup: Backup) -> bool:
-    """Return whether the backup is from after an accepted rollback. An earlier one may have a higher revision."""
-    record = observed.cluster.record
-    if record.rollback is None or not record.accepted_rollback:
-        return False
-    return backup.after_rollback == record.accepted_rollback or backup.revision > record.rollback.expected
-
-
-def _from_volumes(observed: Observation, cluster_id: str, comment: str = "") -> str:
-    return _manifest(observed, cluster_id, "volumes", f'volumes:\n    clusterID: "{cluster_id}"{comment}')
-
-
-def _identity(observed: Observation) -> str:
-    bootstrap = observed.cluster.spec.bootstrap.restore
-    secret = None if bootstrap is None else bootstrap.identity_secret_name
-    return f'identitySecretName: "{secret}"' if secret else "# identitySecretName: backup-key  # if it is encrypted"
-
-
-def _from_backup(observed: Observation, cluster_id: str, backup: Backup) -> str:
-    source = f'backup:\n    storeName: "{backup.store_name}"\n    path: {backup.path}\n    {_identity(observed)}'
-    return _manifest(observed, cluster_id, "backup", source)
-
-
-def _manifest(observed: Observation, cluster_id: str, kind: str, source: str) -> str:
+def _manifest(cluster: Cluster, found: Assessment, way: Way, source: Json) -> str:
     """It never has `stoppedNodes`: that is the user's word."""
-    name = observed.cluster.meta.name
+    name, cluster_id, bootstrap = cluster.meta.name, found.history.cluster_id, cluster.spec.bootstrap.restore
+    secret = None if bootstrap is None else bootstrap.identity_secret_name
+    key = f'identitySecretName: "{secret}"' if secret else "# identitySecretName: backup-key  # if it is encrypted"
+    key = {Way.VOLUMES: "", Way.NEWEST: f"      {key}\n"}.get(way, f"    {key}\n")
+    spec = "".join(_yaml({"clusterName": name, "clusterID": cluster_id, **source}, "  "))
     return (
-        f"apiVersion: {API_VERSION}\nkind: EtcdRestore\nmetadata:\n  name: {name}-{cluster_id[:8]}-from-{kind}\n"
-        f'  namespace: "{observed.cluster.namespace}"\nspec:\n  clusterName: "{name}"\n  clusterID: "{cluster_id}"\n'
-        f"  {source}\n"
+        f"apiVersion: {API_VERSION}\nkind: EtcdRestore\nmetadata:\n  name: {name}-{cluster_id[:8]}-from-{way.lower()}\n"
+        f'  namespace: "{cluster.namespace}"\nspec:\n{spec}{key}'
     )
+
+
+def _yaml(fields: Json, indent: str) -> Iterator[str]:
+    """Every string is quoted: kubectl would read an ID such as 12e4 as a number."""
+    for name, value in fields.items():
+        if isinstance(value, dict):
+            yield from (f"{indent}{name}:\n", *_yaml(value, f"{indent}  "))
+        else:
+            yield f"{indent}{name}: {json.dumps(value)}\n"

@@ -5,28 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_operator.api.cluster import IfMissing, WhenScaled
+from etcd_operator.api.cluster import IfMissing
 from etcd_operator.api.conditions import WarningReason
 from etcd_operator.caching import cached_by_identity
-from etcd_operator.etcd.errors import hex_id
-from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.spread import crowding
-from etcd_operator.plan.holds import Operation, forbidding, recorded_emergencies
-from etcd_operator.resources.data_state import DataState, state_in
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, CREATED_FOR, is_replaced
 from etcd_operator.status.backup_warnings import backup_warnings
 from etcd_operator.status.capacity import almost_full, low_memory, small_volume
 from etcd_operator.status.certificates import certificate_warnings
-from etcd_operator.status.health import members
 from etcd_operator.status.maintenance import fragmented, uncompared
 from etcd_operator.status.stream import running_source
 from etcd_operator.status.tls import tls_warnings
+from etcd_operator.status.unused_volumes import unused_volumes
 from etcd_operator.status.users import auth_warnings
 from etcd_operator.status.versions import known_defect
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator
-
     from etcd_operator.observation import Observation
 
 
@@ -53,7 +46,7 @@ def warnings(observed: Observation) -> tuple[StatusWarning, ...]:
         WarningReason.SOURCE_STILL_RUNS: running_source(observed),
         WarningReason.CLIENT_USER_MISSING: _missing_user(observed),
         WarningReason.OLD_MEMBERS_MAY_RUN: _old_members(observed),
-        WarningReason.UNUSED_VOLUMES: _unused_volumes(observed),
+        WarningReason.UNUSED_VOLUMES: unused_volumes(observed),
         WarningReason.KNOWN_DEFECT: known_defect(observed),
         **certificate_warnings(observed),
         **tls_warnings(observed),
@@ -112,54 +105,6 @@ def _old_members(observed: Observation) -> str | None:
         f"members of a replaced cluster may still run: {', '.join(places)}. They can't acknowledge writes, but "
         "clients that are still connected to them may read stale data. Restart those clients, or power off the nodes"
     )
-
-
-def _unused_volumes(observed: Observation) -> str | None:
-    """Return the claims of replaced clusters and of attempts to restore, with the commands that delete them."""
-    record = observed.cluster.record
-    labels = (claim.meta.labels.get(CLUSTER_UID, "") for claim in observed.kept_claims.values())
-    found = [
-        (
-            f"the volumes of the replaced cluster {uid.partition('.')[2]} are kept, so you can undo the restore. To "
-            f"delete them, run: kubectl -n {observed.cluster.namespace} delete pvc -l {CLUSTER_UID}={uid}"
-        )
-        for uid in sorted(set(filter(is_replaced, labels)))
-    ]
-    used = record.named if record.in_place is None else record.named | record.in_place.other.named
-    unused = sorted(
-        name
-        for name, claim in observed.claims.items()
-        if name not in used and CREATED_FOR in claim.meta.annotations and CLUSTER_ID not in claim.meta.labels
-    )
-    if unused:
-        found.append(
-            "a restore has created volumes that no member uses. Once you have checked the cluster's data, delete them: "
-            f"kubectl -n {observed.cluster.namespace} delete pvc {' '.join(unused)}"
-        )
-    return "; ".join((*found, *_of_removed_members(observed, used))) or None
-
-
-def _of_removed_members(observed: Observation, used: Container[str]) -> Iterator[str]:
-    """Yield why the claims of removed members are kept, although the spec asks for their deletion.
-
-    The status may be outdated, so only a quorum can say that a member has left. Nothing is advised in an emergency.
-    """
-    cluster = observed.cluster
-    record, listed = cluster.record, {name for name, _ in members(observed)}
-    if isinstance(observed.etcd.members, Unknown) or forbidding(recorded_emergencies(record), Operation.DELETE_CLAIM):
-        return
-    kept = {
-        name: state_in(claim.meta.annotations)
-        for name, claim in sorted(observed.claims.items())
-        if name not in used and name not in listed and not claim.meta.deleting
-        if claim.meta.labels.get(CLUSTER_ID) == hex_id(record.cluster_id or 0)
-    }
-    if kept and cluster.spec.storage.when_scaled is WhenScaled.DELETE:
-        for name, state in kept.items():
-            why = "the operator couldn't verify that the remaining members have the same data"
-            why = why if state is None or state is DataState.REMOVED else state.meaning
-            yield f"the claim of the removed member {name} is kept: {why}"
-        yield f"after you have checked the data, run kubectl -n {cluster.namespace} delete pvc {' '.join(kept)}"
 
 
 def _spread_warning(observed: Observation) -> str | None:

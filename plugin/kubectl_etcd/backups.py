@@ -5,11 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import API_VERSION
-from etcd_operator.resources.quantity import count
-from kubectl_etcd import clusters, operator_state, streams
+from kubectl_etcd import clusters, copies, operator_state, streams
 from kubectl_etcd import health as healths
 from kubectl_etcd.clusters import name_of, namespace_of
-from kubectl_etcd.errors import PluginError
+from kubectl_etcd.errors import ApiError, PluginError
 from kubectl_etcd.follow import Progress, follow
 from kubectl_etcd.terminal import BAD, BOLD, GOOD, WARN, Part, Styled, document, say, table
 from kubectl_etcd.units import age
@@ -17,7 +16,7 @@ from kubectl_etcd.units import age
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from kubectl_etcd.health import Health
+    from kubectl_etcd.copies import Copies
     from kubectl_etcd.kube import Json, Kube
 
 _SHARES = {"Saving": 0.2, "Testing": 0.6, "Complete": 1.0}
@@ -71,11 +70,6 @@ def is_current(cluster: Json, backup: Json) -> bool:
     )
 
 
-def is_lost(backup: Json, backups: list[Json]) -> bool:
-    """Return whether the check after one of the `backups` has reported this one."""
-    return not _lost(backups).isdisjoint({name_of(backup), backup["status"].get("path")})
-
-
 def _lost(backups: list[Json]) -> set[str]:
     """Each line of a check begins with the name or the path of a backup."""
     return {
@@ -83,28 +77,21 @@ def _lost(backups: list[Json]) -> set[str]:
     }
 
 
-def revisions_lost(health: Health, backup: Json) -> int | None:
-    """Return how many revisions the cluster has beyond the backup; None if they can't be compared."""
-    status = backup["status"]
-    same = is_current(health.cluster, backup)
-    if not same or health.revision is None or health.revision < status.get("revision", 0):
-        return None
-    return int(health.revision - status.get("revision", 0))
-
-
-def loss(health: Health, backup: Json, now: datetime) -> str:
-    """Return which writes a restore of the backup would lose."""
-    time, revisions = time_of(backup), revisions_lost(health, backup)
-    words = f"all writes after {time} ({age(time, now)} ago)"
-    if not is_own(health.cluster, backup):
-        return f"all writes to this cluster, because the backup was taken from an earlier cluster at {time}"
-    if backup["status"].get("clusterID") not in {None, health.status.get("clusterID")}:
-        return f"{words}, and all writes since the last restore"
-    if revisions is None:
-        return words
-    return (
-        f"{words}: {'' if health.has_quorum and health.answers else 'at least '}{count(revisions, 'revision')} so far"
+def restorable(known: Copies) -> list[Json]:
+    """Return the intact backups of this cluster and of those that it continues. The best one is last."""
+    found, backups = known.assessment, [] if isinstance(known.backups, ApiError) else known.backups
+    own = (each for each in found.copies if not each.flaw and each not in found.comparison.diverged)
+    ranks = {each.path: each.revision if found.history.includes(each) else -1 for each in own if each.is_stored}
+    good = (
+        each for each in backups if each["status"].get("phase") == "Complete" and each["status"].get("path") in ranks
     )
+    return sorted(good, key=lambda each: ranks[each["status"]["path"]])
+
+
+def revisions_lost(known: Copies, backup: Json) -> int | None:
+    """Return how many revisions the cluster has beyond the backup; None if they can't be compared."""
+    loss = known.loss_of_backup(backup)
+    return loss.min_revisions if 0 < loss.after_revision <= known.assessment.history.highest else None
 
 
 def show(kube: Kube, name: str, output: str | None) -> None:
@@ -112,17 +99,19 @@ def show(kube: Kube, name: str, output: str | None) -> None:
     health = healths.read(kube, name)
     health.warn()
     backups, now = read(kube, health.cluster), kube.now()
-    good, verdict = usable(health.cluster, backups), clusters.condition(health.cluster, "BackupHealthy")
+    known = copies.read(kube, health, backups)
+    good, verdict = restorable(known), clusters.condition(health.cluster, "BackupHealthy")
     if output:
         newest = good[-1] if good else None
         at_risk = newest and {
             "backup": name_of(newest),
             "since": time_of(newest),
-            "revisions": revisions_lost(health, newest),
+            "revisions": revisions_lost(known, newest),
+            "dataLoss": known.loss_of_backup(newest).to_json(),
         }
         items = [{"name": name_of(each), "usable": each in good, **each["status"]} for each in backups]
         stream = {
-            "continuous": streams.status_of(health) or None,
+            "continuous": streams.status_of(health.cluster) or None,
             "continuousBackupHealthy": clusters.condition(health.cluster, streams.CONDITION) or None,
         }
         document({"items": items, "wouldLose": at_risk, "backupHealthy": verdict or None, **stream}, output)
@@ -132,7 +121,7 @@ def show(kube: Kube, name: str, output: str | None) -> None:
         table((_row(health.cluster, each, now, usable=each in good) for each in backups), header=header)
         say()
     if good:
-        say("Restoring ", Styled(name_of(good[-1]), BOLD), f" would lose {loss(health, good[-1], now)}.")
+        say("Restoring ", Styled(name_of(good[-1]), BOLD), f" would lose {known.loss_of_backup(good[-1]).message}.")
     else:
         say(
             Styled("This cluster has no EtcdBackup that can be restored.", BAD),

@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from kubectl_etcd import options
 from kubectl_etcd.options import Command, connect
 
-_SOURCES = "--from-backup, --before, --from-volumes, --undo, --to-time, --to-revision or --to-latest"
+if TYPE_CHECKING:
+    from datetime import datetime
+
+    from kubectl_etcd.restore_sources import Wanted
+
+_NEWEST_HELP = "Read the volumes, the backups and the change stream, and restore the newest data."
+_SOURCES = "--newest, --from-backup, --before, --from-volumes, --undo, --to-time, --to-revision or --to-latest"
 _NEWEST = "(newest)"
 """The value of --from-backup alone. No EtcdBackup can have this name."""
 
@@ -58,6 +64,7 @@ def backup(
 @click.option("--to-revision", type=click.IntRange(min=1), help="The change stream up to and including this revision.")
 @click.option("--to-latest", is_flag=True, help="The latest write in the change stream.")
 @click.option("--from-volumes", is_flag=True, help="Restore from the volumes that survived a loss of quorum.")
+@click.option("--newest", is_flag=True, help=_NEWEST_HELP)
 @click.option("--undo", is_flag=True, help="Go back to the volumes from before the last restore.")
 @click.option("--dry-run", is_flag=True, help="Change nothing. With -o yaml, print the EtcdRestore.")
 @click.option("-y", "--yes", is_flag=True, help="Skip the confirmation prompt.")
@@ -66,6 +73,8 @@ def backup(
 @click.option("--identity-secret", metavar="SECRET", help="The Secret with the private key of an encrypted backup.")
 @click.option("--skip-hash-check", is_flag=True, help="Accept a snapshot that has no integrity hash.")
 @click.option("--claim", help="Use this PersistentVolumeClaim instead of comparing the volumes.")
+@click.option("--cluster-id", metavar="ID", help="Use the volumes of the etcd cluster with this ID.")
+@click.option("--cluster-uid", metavar="UID", help="Use the change stream of an earlier EtcdCluster with this UID.")
 @click.option("--stopped-node", metavar="NODE", multiple=True, help="An unreachable node that you have powered off.")
 @click.option(
     "--stop-first", is_flag=True, help="Stop the old members first, if there is no room for a new member next to them."
@@ -82,45 +91,32 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
     """
     source_flag = _source_flag(flags)
     kube = connect()
-    from etcd_operator.api.stream import RestoreTarget
+    from kubectl_etcd import backups, copies, recover, restore, restore_options, restore_sources
     from kubectl_etcd import health as healths
-    from kubectl_etcd import moments, recover, restore, restore_sources, terminal
+    from kubectl_etcd.kube import attempt
 
     health = healths.read(kube, name)
     health.warn()
-    if (
-        (flags["from_volumes"] or flags["to_latest"])
-        and not flags["claim"]
-        and not output
-        and recover.is_needed(health)
-    ):
-        wanted_source = recover.Wanted(source_flag, flags["identity_secret"])
+    wanted = _wanted(source_flag, flags, kube.now())
+    is_unmanaged = recover.is_needed(health) and "inPlace" not in health.status
+    if is_unmanaged and source_flag is not None:
         how = {"yes": flags["yes"], "dry_run": flags["dry_run"], "wait": not flags["no_wait"]}
-        recover.run(kube, health, wanted_source, **how, timeout=flags["timeout"])
+        recover.run(kube, health, wanted, **how, timeout=flags["timeout"], output=output)
         return
+    if is_unmanaged and (situation := recover.examine(kube, health)) is not None:
+        restore.show_options(health, recover.options(kube, situation), output)
+        return
+    known = copies.read(kube, health, attempt(lambda: backups.read(kube, health.cluster)))
     if source_flag is None:
-        restore.show_options(kube, health, output)
+        restore.show_options(health, restore_options.listing(kube, known), output)
         return
     restore.check_none_runs(kube, health.cluster)
-    if source_flag == "stream":
-        time = None if flags["to_time"] is None else moments.moment(flags["to_time"], kube.now())
-        source = restore_sources.from_stream(kube, health, RestoreTarget(time, flags["to_revision"]))
-    elif source_flag == "backup":
-        wanted = None if flags["from_backup"] == _NEWEST else flags["from_backup"]
-        source = restore_sources.from_backup(kube, health, wanted, before=flags["before"], store=flags["store"])
-    else:
-        source = (restore_sources.undo if flags["undo"] else restore_sources.from_volumes)(kube, health, flags["claim"])
-    settings = _given(
-        stoppedNodes=list(flags["stopped_node"]), stopFirst=flags["stop_first"], acceptCorrupt=flags["accept_corrupt"]
-    )
-    of_backup = _given(identitySecretName=flags["identity_secret"], skipHashCheck=flags["skip_hash_check"])
-    body = restore.manifest(kube, health, source, settings=settings, of_backup=of_backup)
+    source = restore_sources.source_for(known, wanted)
+    body = restore.manifest(kube, health, source, wanted)
     restore.describe(health, source, body, kube.kubectl.context())
+    restore_options.warn_of_better(known, wanted)
     if flags["dry_run"]:
-        if output:
-            terminal.document(body, output)
-        else:
-            terminal.say("Dry run: nothing was changed. Add -o yaml to see the EtcdRestore.")
+        restore.end_dry_run(body, output)
         return
     kube.create("etcdrestores", body, dry_run=True)  # a missing permission is reported before the question
     if not flags["yes"]:
@@ -130,55 +126,89 @@ def restore(name: str, *, output: str | None, **flags: Any) -> None:
 
 @click.command(cls=Command)
 @options.name
-@click.option("--from-volumes", "source", flag_value="volumes", help="Without a quorum, restore from the volumes.")
-@click.option("--to-latest", "source", flag_value="stream", help="Without a quorum, restore from the change stream.")
+@click.option("--newest", is_flag=True, help=_NEWEST_HELP)
+@click.option("--from-volumes", is_flag=True, help="Use the data on the volumes.")
+@click.option("--to-latest", is_flag=True, help="Restore the latest write in the change stream.")
+@click.option("--keep-members", is_flag=True, help="Let the members continue, even if another copy may be newer.")
 @click.option("--identity-secret", metavar="SECRET", help="The Secret with the private key of an encrypted stream.")
 @click.option("--dry-run", is_flag=True, help="Show what was found, and change nothing.")
 @click.option("-y", "--yes", is_flag=True, help="Don't ask for confirmation before a restore.")
 @click.option("--no-wait", is_flag=True, help="Don't wait until the cluster is running.")
 @options.timeout
+@options.output
 def recover(
-    name: str, *, source: str | None, identity_secret: str | None, dry_run: bool, yes: bool, no_wait: bool, timeout: int
+    name: str, *, dry_run: bool, yes: bool, no_wait: bool, timeout: int, output: str | None, **flags: Any
 ) -> None:
     """Give a cluster its objects back after Velero has restored it, or after its status was lost.
 
-    Members that run with a quorum keep running. Otherwise, restored volumes are compared, and the cluster restarts
-    from the most up-to-date one. Applications keep their client Secret. If the command is interrupted, run it again.
+    Members with a quorum keep running. If they may have old data and another copy may be newer, you have to choose a
+    source. Without a quorum, restored volumes are compared with the backups and the change stream. Applications keep
+    their client Secret. If the command is interrupted, run it again.
     """
+    names = {"newest": "newest", "from_volumes": "volumes", "to_latest": "stream", "keep_members": "members"}
+    sources = [source for flag, source in names.items() if flags[flag]]
+    if sources[1:]:
+        raise click.UsageError("choose one source: --newest, --from-volumes, --to-latest or --keep-members")
     kube = connect()
     from kubectl_etcd import health as healths
-    from kubectl_etcd.recover import Wanted, run
+    from kubectl_etcd.recover import run
+    from kubectl_etcd.restore_sources import Wanted
 
     health = healths.read(kube, name)
     health.warn()
-    run(
-        kube,
-        health,
-        Wanted(source or None, identity_secret),
-        yes=yes,
-        dry_run=dry_run,
-        wait=not no_wait,
-        timeout=timeout,
+    wanted = Wanted(next(iter(sources), None), flags["identity_secret"])
+    run(kube, health, wanted, yes=yes, dry_run=dry_run, wait=not no_wait, timeout=timeout, output=output)
+
+
+def _wanted(source: str | None, flags: dict[str, Any], now: datetime) -> Wanted:
+    from etcd_operator.api.stream import RestoreTarget
+    from kubectl_etcd.moments import moment
+    from kubectl_etcd.restore_sources import Wanted
+
+    same = ("identity_secret", "before", "store", "claim", "cluster_id", "cluster_uid", "skip_hash_check")
+    return Wanted(
+        source,
+        target=RestoreTarget(None if flags["to_time"] is None else moment(flags["to_time"], now), flags["to_revision"]),
+        backup=None if flags["from_backup"] == _NEWEST else flags["from_backup"],
+        settings=_given(
+            stoppedNodes=list(flags["stopped_node"]),
+            stopFirst=flags["stop_first"],
+            acceptCorrupt=flags["accept_corrupt"],
+        ),
+        **{name: flags[name] for name in same},
     )
 
 
 def _source_flag(flags: dict[str, Any]) -> str | None:
-    """Return "backup", "stream", "volumes", or None without a source. Raises UsageError if flags conflict."""
+    """Return the `source` of `Wanted`. Raises UsageError if flags conflict."""
     if "" in (flags["from_backup"], flags["before"]):
         raise click.UsageError("--from-backup or --before has an empty value: is a variable unset?")
     options.check_values(*flags["stopped_node"], flags["claim"], flags["store"], flags["identity_secret"])
+    options.check_values(flags["cluster_id"], flags["cluster_uid"])
     backup = bool(flags["from_backup"] or flags["before"])
     stream = (flags["to_time"] is not None) + bool(flags["to_revision"]) + flags["to_latest"]
-    sources = stream + backup + flags["from_volumes"] + flags["undo"]
+    sources = stream + backup + flags["from_volumes"] + flags["undo"] + flags["newest"]
     if sources > 1 or (flags["before"] and flags["from_backup"] not in {None, _NEWEST}):
         raise click.UsageError(f"choose one source: {_SOURCES}")
-    if not backup and (flags["store"] or (flags["identity_secret"] and not stream) or flags["skip_hash_check"]):
+    if not backup and (
+        flags["store"] or (flags["identity_secret"] and not stream and not flags["newest"]) or flags["skip_hash_check"]
+    ):
         raise click.UsageError("--store, --identity-secret and --skip-hash-check need --from-backup or --before")
-    if flags["claim"] and (backup or stream or not sources):
+    if flags["claim"] and not (flags["from_volumes"] or flags["undo"]):
         raise click.UsageError("--claim needs --from-volumes or --undo")
+    if (flags["cluster_id"] and not flags["from_volumes"]) or (flags["cluster_uid"] and not stream):
+        raise click.UsageError(
+            "--cluster-id needs --from-volumes, and --cluster-uid needs a moment such as --to-latest"
+        )
     if not sources and (flags["yes"] or flags["dry_run"]):
         raise click.UsageError(f"name a source: {_SOURCES}")
-    return "stream" if stream else "backup" if backup else "volumes" if sources else None
+    given = {
+        "stream": stream,
+        "backup": backup,
+        "volumes": flags["from_volumes"],
+        **{it: flags[it] for it in ("undo", "newest")},
+    }
+    return next((source for source, is_given in given.items() if is_given), None)
 
 
 def _given(**fields: object) -> dict[str, object]:

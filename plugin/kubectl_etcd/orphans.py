@@ -35,11 +35,15 @@ class Change(NamedTuple):
 
 
 class Objects(NamedTuple):
-    """The objects of `cluster` by resource, with its UID or the `old` one. That is empty if the UID is the same."""
+    """The objects of `cluster` by resource, with its UID or the `old` one. That is empty if the UID is the same.
+
+    `claims` are all claims with its name, whatever their UID.
+    """
 
     cluster: Json
     old: str
     found: dict[str, list[Json]]
+    claims: list[Json]
 
     def of_members(self, resource: str) -> dict[str, Json]:
         """Return the members' objects of one kind, by name."""
@@ -68,7 +72,7 @@ def read(kube: Kube, cluster: Json, *, old: str = "") -> Objects:
         for resource, objects in found.items()
     }
     own["pods"] += kube.list("pods", namespace, labels=f"{STREAM_OF}={old}") if old else []
-    return Objects(cluster, old, own)
+    return Objects(cluster, old, own, found[CLAIMS])
 
 
 def _has_owner(body: Json) -> bool:

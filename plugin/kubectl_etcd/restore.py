@@ -9,38 +9,27 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api import API_VERSION
 from etcd_operator.api.restore import FINAL_PHASES
-from etcd_operator.api.stream import RestoreTarget
-from kubectl_etcd import clusters, restore_sources
+from kubectl_etcd import clusters, restore_options
 from kubectl_etcd.clusters import name_of, namespace_of
 from kubectl_etcd.errors import ApiError, NotFoundError, PluginError, nearest
 from kubectl_etcd.follow import Progress, follow
 from kubectl_etcd.kube import attempt
-from kubectl_etcd.terminal import BOLD, DIM, GOOD, WARN, Styled, document, say, table, warn
+from kubectl_etcd.terminal import BOLD, GOOD, WARN, Styled, document, say, table, warn
 from kubectl_etcd.units import span
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from kubectl_etcd.health import Health
     from kubectl_etcd.kube import Json, Kube
-    from kubectl_etcd.restore_sources import Source
+    from kubectl_etcd.restore_sources import Source, Wanted
 
 _SHARES = {"Preparing": 0.1, "Stopping": 0.5, "Restoring": 0.55, "Starting": 0.8, "Complete": 1.0}
 
 
-def show_options(kube: Kube, health: Health, output: str | None) -> None:
-    """Print each way with its loss and its command, or why it is closed."""
-    ways: dict[str, Callable[[], Source]] = {
-        "--from-volumes": lambda: restore_sources.from_volumes(kube, health, None),
-        "--from-backup": lambda: restore_sources.from_backup(kube, health, None, before=None, store=None),
-        "--undo": lambda: restore_sources.undo(kube, health, None),
-    }
-    if "continuous" in health.cluster["spec"].get("backup", {}):
-        ways = {"--to-latest": lambda: restore_sources.from_stream(kube, health, RestoreTarget()), **ways}
-    options = [_option(kube, health, flag, way) for flag, way in ways.items()]
+def show_options(health: Health, options: Json, output: str | None) -> None:
+    """Print the state of the cluster, and a listing of its recovery options."""
     plan = health.status.get("recovery", {}).get("plan", "")
     if output:
-        document({"phase": health.phase, "options": options, "recovery": plan or None}, output)
+        document({"phase": health.phase, **options, "recovery": plan or None}, output)
         return
     say(Styled(health.name, BOLD), f" is in phase {health.phase}.")
     if run := health.status.get("inPlace"):
@@ -50,37 +39,11 @@ def show_options(kube: Kube, health: Health, output: str | None) -> None:
         )
     # The operator's numbered recovery options name fields of the status. Options without such a field aren't restores.
     for line in plan.splitlines():
-        if "(status.recovery." not in line and "No EtcdBackup" not in line:
+        if "(status.recovery." not in line and "kubectl etcd re" not in line:
             say("  ", re.sub(r"^\d\. ", "", line))
-    for option in options:
-        say()
-        if option["possible"] is not True:
-            verdict = "is not possible" if option["possible"] is False else "couldn't be checked"
-            say(Styled(f"{option['flag']} {verdict}: {option['message']}", DIM))
-            continue
-        say("$ ", Styled(option["command"], BOLD))
-        rows = (
-            ("Source", option["source"]),
-            ("Data loss", option["lost"]),
-            ("Duration", f"roughly {span(option['seconds'])}"),
-        )
-        table(rows, indent="  ")
-
-
-def _option(kube: Kube, health: Health, flag: str, way: Callable[[], Source]) -> Json:
-    try:
-        source = way()
-    except PluginError as error:
-        return {"flag": flag, "possible": None if isinstance(error, ApiError) else False, "message": str(error)}
-    command = clusters.typed(kube, health.cluster, "etcd", "restore", health.name, flag)
-    return {
-        "flag": flag,
-        "possible": True,
-        "command": command,
-        "source": source.description,
-        "lost": source.lost,
-        "seconds": source.seconds,
-    }
+    if health.status.get("recovery", {}).get("recommended") == "Members":
+        say("  Restore only if you can't bring the members back, or can't wait for them.")
+    restore_options.show(options)
 
 
 def check_none_runs(kube: Kube, cluster: Json) -> None:
@@ -93,18 +56,17 @@ def check_none_runs(kube: Kube, cluster: Json) -> None:
             raise PluginError(f"EtcdRestore {name} hasn't finished.\nTo follow it: {watch} -w\nTo cancel it: {cancel}")
 
 
-def manifest(kube: Kube, health: Health, source: Source, *, settings: Json, of_backup: Json) -> Json:
-    """Return the EtcdRestore, under a name that is free. `settings` and `of_backup` are optional fields."""
-    cluster = health.cluster
-    cluster_id = health.status.get("clusterID") or source.spec.get("volumes", {}).get("clusterID")
-    if not cluster_id:
-        raise PluginError(
-            f"{health.name} has not started yet. To start a new cluster from a backup, set spec.bootstrap.restore"
-        )
+def manifest(kube: Kube, health: Health, source: Source, wanted: Wanted) -> Json:
+    """Return the EtcdRestore, under a name that is free."""
+    cluster, cluster_id = health.cluster, source.spec["clusterID"]
     existing = kube.list("etcdrestores", namespace_of(cluster))
-    spec = {"clusterName": health.name, "clusterID": cluster_id, **source.spec, **settings}
+    spec = {"clusterName": health.name, **source.spec, **(wanted.settings or {})}
+    key = {"identitySecretName": wanted.identity_secret} if wanted.identity_secret else {}
     if "backup" in spec:
-        spec["backup"] = _with_key(kube, cluster, spec["backup"] | of_backup)
+        unchecked = {"skipHashCheck": True} if wanted.skip_hash_check else {}
+        spec["backup"] = _with_key(kube, cluster, spec["backup"] | key | unchecked)
+    elif "orNewer" in spec["volumes"]:
+        spec["volumes"] = spec["volumes"] | {"orNewer": _with_key(kube, cluster, spec["volumes"]["orNewer"] | key)}
     first, taken = f"{health.name}-{cluster_id[:8]}-{source.suffix}", set(map(name_of, existing))
     name = next(name for number in count(1) if (name := first if number == 1 else f"{first}-{number}") not in taken)
     about = {"name": name, "namespace": namespace_of(cluster)}
@@ -114,9 +76,11 @@ def manifest(kube: Kube, health: Health, source: Source, *, settings: Json, of_b
 def _with_key(kube: Kube, cluster: Json, backup: Json) -> Json:
     """Check the store, and add the private key with which the cluster was first restored."""
     namespace, name = namespace_of(cluster), backup.get("target", backup)["storeName"]
-    store = attempt(lambda: kube.get("etcdbackupstores", namespace, name))
+    listed = attempt(lambda: kube.list("etcdbackupstores", namespace))
+    stores = {} if isinstance(listed, ApiError) else {name_of(each): each for each in listed}
+    store = stores.get(name) or attempt(lambda: kube.get("etcdbackupstores", namespace, name))
     if isinstance(store, NotFoundError):
-        hint = nearest(name, map(name_of, kube.list("etcdbackupstores", namespace)))
+        hint = nearest(name, stores)
         raise PluginError(f'there is no EtcdBackupStore "{name}" in namespace {namespace}.{hint}')
     if isinstance(store, ApiError) or "encryption" not in store["spec"] or "identitySecretName" in backup:
         return backup
@@ -131,7 +95,9 @@ def _with_key(kube: Kube, cluster: Json, backup: Json) -> Json:
 
 def describe(health: Health, source: Source, restore: Json, context: str) -> None:
     """Print what the restore will do, to standard error. Staging may differ from production only by `context`."""
-    stops_first = restore["spec"].get("stopFirst") or source.suffix == "from-volumes"
+    stops_first = (
+        restore["spec"].get("stopFirst") or source.spec.get("volumes", {}).get("clusterID") == source.spec["clusterID"]
+    )
     outage = (
         "clients can't connect during the restore"
         if stops_first or not health.has_quorum
@@ -141,13 +107,21 @@ def describe(health: Health, source: Source, restore: Json, context: str) -> Non
     say("Restore ", Styled(f"{namespace_of(health.cluster)}/{health.name}", BOLD), *where, err=True)
     rows = (
         ("Source", source.description),
-        ("Data loss", Styled(source.lost, WARN)),
+        ("Data loss", Styled(source.loss.message, WARN)),
         ("Duration", f"roughly {span(source.seconds)}; {outage}"),
         ("Kept", "the name, the Service, the client Secret and the old volumes"),
     )
     table(rows, indent="  ", err=True)
     if health.cluster["spec"].get("paused") or not health.cluster["spec"]["replicas"]:
         warn(f"{health.name} is paused or has 0 replicas. The restore won't start until you resume it or scale it up")
+
+
+def end_dry_run(restore: Json | None, output: str | None) -> None:
+    """Print the EtcdRestore that would be created, or that nothing was changed."""
+    if output and restore:
+        document(restore, output)
+    else:
+        say("Dry run: nothing was changed." + " Add -o yaml to see the EtcdRestore." * bool(restore), err=bool(output))
 
 
 def confirm(name: str) -> None:
@@ -187,6 +161,8 @@ def await_result(kube: Kube, health: Health, restore: Json, output: str | None, 
         document(restore, output)
     elif wait:
         say(Styled("Restored.", GOOD), f" Clients can connect. Data loss: {restore['status'].get('lost', 'unknown')}.")
+        if unread := restore["status"].get("unexamined"):
+            say(f"Keep {', '.join(unread)}: the restore hasn't read that data, which may be newer.")
         if health.cluster["spec"]["replicas"] > 1:
             say("The cluster may be Degraded until the remaining members have joined.")
         if "volumes" not in restore["spec"] or restore["spec"]["volumes"]["clusterID"] != restore["spec"]["clusterID"]:

@@ -1,68 +1,105 @@
-"""The sources of a restore: what each loses, and how long it takes."""
+"""Turns the source that a user asks for into an EtcdRestore's source, or refuses it. Pure functions."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_operator.api.conditions import BlockReason
-from etcd_operator.etcd.quorum import quorum
-from etcd_operator.resources.data_state import ONLY_IF_NAMED, DataState, state_in
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
-from etcd_operator.resources.quantity import count, whole_number
-from kubectl_etcd import backups, clusters, streams
-from kubectl_etcd.clusters import label, name_of
-from kubectl_etcd.errors import PluginError, nearest
+from etcd_operator.api.stream import RestoreTarget
+from etcd_operator.etcd.errors import hex_id
+from etcd_operator.recovery.copies import NO_ID, Copy, Medium
+from etcd_operator.recovery.inventory import folder_of, predecessors
+from etcd_operator.recovery.loss import loss_of
+from etcd_operator.recovery.options import Way
+from etcd_operator.resources.data_state import ONLY_IF_NAMED
+from etcd_operator.resources.quantity import whole_number
+from kubectl_etcd import backups, streams
+from kubectl_etcd.clusters import name_of
+from kubectl_etcd.errors import ApiError, PluginError, nearest
 from kubectl_etcd.moments import moment
-from kubectl_etcd.terminal import warn
-from kubectl_etcd.units import seconds_of
+from kubectl_etcd.units import age, seconds_of
 
 if TYPE_CHECKING:
-    from etcd_operator.api.stream import RestoreTarget
-    from kubectl_etcd.health import Health
-    from kubectl_etcd.kube import Json, Kube
+    from etcd_operator.recovery.loss import Loss
+    from kubectl_etcd.copies import Copies
+    from kubectl_etcd.kube import Json
 
 
 # Rounded from docs/benchmarks.md#restores.
 _BACKUP_SECONDS, _VOLUME_SECONDS, _SECONDS_PER_GIB = 25, 40, 30
 
 
+class Wanted(NamedTuple):
+    """The flags of `restore` and `recover`.
+
+    `source` is "members", "newest", "volumes", "stream", "backup", "undo", or None if the user hasn't said. `settings`
+    are further fields of the EtcdRestore's spec.
+    """
+
+    source: str | None = None
+    identity_secret: str | None = None
+    target: RestoreTarget = RestoreTarget()
+    backup: str | None = None
+    before: str | None = None
+    store: str | None = None
+    claim: str | None = None
+    cluster_id: str | None = None
+    cluster_uid: str | None = None
+    skip_hash_check: bool = False
+    settings: Json | None = None
+
+
 class Source(NamedTuple):
-    """`spec` has the source's part of the EtcdRestore, and `suffix` ends its name. `seconds` is an estimate."""
+    """`spec` has the cluster ID and the source of an EtcdRestore, whose name ends with `suffix`.
+
+    `seconds` is an estimate.
+    """
 
     suffix: str
     spec: Json
     description: str
-    lost: str
+    loss: Loss
     seconds: int
 
 
-def from_backup(kube: Kube, health: Health, wanted: str | None, *, before: str | None, store: str | None) -> Source:
-    """Return the source for the name of an EtcdBackup or a path; for None, the newest backup. Raises PluginError."""
-    cluster = health.cluster
-    known = backups.read(kube, cluster)
-    if wanted is None:
-        return _of_backup(kube, health, _newest(backups.usable(cluster, known), before, kube.now()), store)
-    if matching := [each for each in known if wanted in {name_of(each), each["status"].get("path")}]:
-        if backups.is_lost(matching[-1], known):
-            warn(
-                f"the last check found that {name_of(matching[-1])} is missing from the store, so the restore may fail"
-            )
-        return _of_backup(kube, health, matching[-1], store)
-    if "/" not in wanted and store is None:
-        hint = nearest(wanted, map(name_of, known))
-        raise PluginError(f'{health.name} has no EtcdBackup "{wanted}".{hint} For a file in a store, add --store.')
-    store = store or cluster["spec"].get("backup", {}).get("storeName")
+def source_for(known: Copies, wanted: Wanted) -> Source:
+    """Return exactly the source that was asked for. Raises PluginError if it can't be used."""
+    cluster = known.evidence.cluster
+    if cluster.has_source:
+        raise PluginError(
+            f"{known.name} has bootstrap.adopt, and the operator can't stop the old members for a restore"
+        )
+    if not cluster.record.accepts_clients and known.assessment.history.cluster_id == NO_ID:
+        way = "To start a new cluster from a backup, set spec.bootstrap.restore"
+        raise known.denied or PluginError(f"{known.name} has not started yet, and no claim has an earlier ID. {way}")
+    ways = {"newest": _newest, "volumes": _volumes, "stream": _stream, "backup": _backup, "undo": _undo}
+    source = ways[wanted.source or "newest"](known, wanted)
+    return source._replace(spec={"clusterID": known.assessment.history.cluster_id, **source.spec})
+
+
+def _backup(known: Copies, wanted: Wanted) -> Source:
+    if isinstance(all_backups := known.backups, ApiError):
+        raise all_backups
+    if wanted.backup is None:
+        return _of_backup(known, _last_before(backups.restorable(known), wanted.before, known.now), wanted.store)
+    if matching := [each for each in all_backups if wanted.backup in {name_of(each), each["status"].get("path")}]:
+        return _of_backup(known, matching[-1], wanted.store)
+    if "/" not in wanted.backup and wanted.store is None:
+        hint = nearest(wanted.backup, map(name_of, all_backups))
+        raise PluginError(
+            f'{known.name} has no EtcdBackup "{wanted.backup}".{hint} For a file in a store, add --store.'
+        )
+    store = wanted.store or known.cluster["spec"].get("backup", {}).get("storeName")
     if store is None:
-        raise PluginError(f"{health.name} has no spec.backup. Name the EtcdBackupStore with --store")
-    lost = "all writes that aren't in this file. Its age is unknown, because it has no EtcdBackup"
-    spec = {"backup": {"storeName": store, "path": wanted}}
-    return Source(
-        "from-backup", spec, f"{wanted} in the store {store}", lost, _estimate(_BACKUP_SECONDS, _size(health))
-    )
+        raise PluginError(f"{known.name} has no spec.backup. Name the EtcdBackupStore with --store")
+    loss = loss_of(known.assessment.history, Copy(Medium.BACKUP, wanted.backup, ""))
+    spec, seconds = {"backup": {"storeName": store, "path": wanted.backup}}, _estimate(_BACKUP_SECONDS, known.size)
+    return Source("from-backup", spec, f"{wanted.backup} in the store {store}", loss, seconds)
 
 
-def _newest(good: list[Json], before: str | None, now: datetime) -> Json:
+def _last_before(good: list[Json], before: str | None, now: datetime) -> Json:
     """A backup counts from when the store had it, so it has no write after `before`."""
     if not good:
         raise PluginError(
@@ -73,151 +110,132 @@ def _newest(good: list[Json], before: str | None, now: datetime) -> Json:
     earlier = [each for each in good if limit is None or datetime.fromisoformat(backups.time_of(each)) < limit]
     if not earlier:
         raise PluginError(
-            f"there is no backup from before {before}. The oldest backup is from {backups.time_of(good[0])}"
+            f"there is no backup from before {before}. The oldest backup is from {min(map(backups.time_of, good))}"
         )
     return earlier[-1]
 
 
-def _of_backup(kube: Kube, health: Health, backup: Json, store: str | None) -> Source:
-    status, result = backup["status"], backups.result_of(backup)
-    if status.get("phase") != "Complete":
-        raise PluginError(
-            f"{name_of(backup)} is {status.get('phase', 'new')}, not Complete: {status.get('message', '')}"
-        )
-    tested = {"Passed": "passed its restore test", "Failed": "FAILED its restore test"}.get(result, "not tested")
+def _of_backup(known: Copies, backup: Json, store: str | None) -> Source:
+    name, status = name_of(backup), backup["status"]
+    copy = next((each for each in known.assessment.copies if each.path == status.get("path")), None)
+    if copy is None:
+        raise PluginError(f"{name} is {status.get('phase', 'new')}, not Complete: {status.get('message', '')}")
+    tested = "passed its restore test" if backups.result_of(backup) == "Passed" else "not tested"
+    state = f"WARNING: {copy.flaw}" if copy.flaw else tested
+    size = status.get("size", "size unknown")
     measured = seconds_of(status.get("restoreTest", {}).get("duration") or "0")
-    store = store or status.get("storeName") or health.cluster["spec"].get("backup", {}).get("storeName")
     return Source(
         suffix="from-backup",
-        spec={"backup": {"storeName": store, "path": status["path"]}},
-        description=f"the backup {name_of(backup)} ({status.get('size', 'size unknown')}, {tested})",
-        lost=backups.loss(health, backup, kube.now()),
+        spec={"backup": {"storeName": store or copy.store, "path": copy.path}},
+        description=f"the backup {name} ({age(copy.time, known.now)} old, {size}, {state})",
+        loss=known.loss_of_backup(backup),
         seconds=max(_estimate(_BACKUP_SECONDS, whole_number(status.get("size", "0"))), _BACKUP_SECONDS + measured),
     )
 
 
-def from_stream(kube: Kube, health: Health, target: RestoreTarget) -> Source:
-    """Return the source for a moment of the cluster's own change stream. Raises PluginError."""
-    cluster, now = health.cluster, kube.now()
-    streams.check_target(health, target, now)
-    if "backup" not in cluster["spec"]:
-        raise PluginError(f"{health.name} has no spec.backup, so the store of its change stream is unknown")
-    path = f"{clusters.namespace_of(cluster)}/{health.name}/{cluster['metadata']['uid']}"
-    until = (
-        {"time": str(target)} if target.time else {"revision": target.revision} if target.revision else {"latest": True}
-    )
-    spec = {"backup": {"target": {"storeName": cluster["spec"]["backup"]["storeName"], "path": path, **until}}}
-    description = f"the change stream up to {target}, with the users and roles of the backup before it"
-    return Source(
-        "from-stream", spec, description, streams.loss(health, target, now), _estimate(_BACKUP_SECONDS, _size(health))
-    )
+def _stream(known: Copies, wanted: Wanted) -> Source:
+    found, cluster, target = known.assessment, known.evidence.cluster, wanted.target
+    streams.check_past(target, known.now)
+    if cluster.spec.backup is None:
+        raise PluginError(f"{known.name} has no spec.backup, so the store of its change stream is unknown")
+    seconds, users = _estimate(_BACKUP_SECONDS, known.size), "with the users and roles of the backup before it"
+    if target == RestoreTarget() and wanted.cluster_uid is None and (option := found.options.get(Way.STREAM)):
+        end = RestoreTarget.parse(option.source["backup"]["target"])
+        return Source("from-stream", option.source, f"the change stream up to {end}, {users}", option.loss, seconds)
+    path = folder_of(cluster, wanted.cluster_uid) if wanted.cluster_uid else _stream_path(known, target)
+    until = {"time": str(target)} if target.time else {"revision": target.revision} if target.revision else None
+    spec = {
+        "backup": {"target": {"storeName": cluster.spec.backup.store_name, "path": path, **(until or {"latest": True})}}
+    }
+    copy = Copy(Medium.STREAM, path, found.history.cluster_id, target.revision or 0, target.revision)
+    first = 0 if cluster.record.restore is None else cluster.record.restore.new_revision
+    if until is None or (target.revision and (target.revision < first or cluster.meta.uid not in path)):
+        copy = replace(copy, cluster_id="")  # the revision may be of another history
+    ago = "" if target.time is None else f" ({age(str(target), known.now)} ago)"
+    loss = loss_of(found.history, replace(copy, time=str(target) if target.time else ""))
+    return Source("from-stream", spec, f"the change stream at {path} up to {target}{ago}, {users}", loss, seconds)
 
 
-def from_volumes(kube: Kube, health: Health, claim: str | None) -> Source:
-    """Return the source for the cluster's own volumes, or those of a deleted EtcdCluster. Raises PluginError."""
-    rolled_back = health.status.get("phase") == "RolledBack"
-    if health.has_quorum and health.status.get("clusterID") and not rolled_back and _is_own_good_data(health, claim):
+def _stream_path(known: Copies, target: RestoreTarget) -> str:
+    """Return the folder that has the target. The status only shows the windows of the current UID."""
+    found, cluster = known.assessment, known.evidence.cluster
+    option, windows = found.options.get(Way.STREAM), streams.windows(known.cluster)
+    has_past = predecessors(cluster) or any(each.uid not in {"", cluster.meta.uid} for each in found.copies)
+    if target != RestoreTarget() and streams.is_before(windows, target) and (has_past or (option and not windows)):
+        return f"{cluster.namespace}/{cluster.meta.name}"
+    streams.check_target(known.cluster, target, found.history.highest if known.evidence.serving else 0)
+    return folder_of(cluster, cluster.meta.uid)
+
+
+def _newest(known: Copies, wanted: Wanted) -> Source:
+    options = known.assessment.options
+    _check_needed(known, None)
+    if known.assessment.is_ambiguous or known.denied:
+        return _volumes(known, wanted)
+    if (option := options.get(Way.NEWEST)) is None:
+        only = {Way.STREAM: _stream, Way.BACKUP: _backup}
+        return next((only[way] for way in options if way in only), _volumes)(known, wanted)
+    names = ", ".join(each.name for each in option.copies if each.medium is Medium.VOLUME)
+    stored = "the change stream" if Way.STREAM in options else "the newest backup in the store"
+    which = f"the best of the volumes ({names}) or {stored}, whichever has more data" if names else stored
+    return Source("from-newest", option.source, which, option.loss, _estimate(_VOLUME_SECONDS, known.size))
+
+
+def _volumes(known: Copies, wanted: Wanted) -> Source:
+    own = known.assessment.history.cluster_id
+    named = (each.cluster_id for each in known.assessment.copies if each.name == wanted.claim and not each.is_stored)
+    cluster_id = wanted.cluster_id or next(named, own)
+    if cluster_id == own:
+        _check_needed(known, wanted.claim)
+    if known.assessment.is_ambiguous and not (wanted.cluster_id or wanted.claim):
+        ids = sorted({own, *(it.cluster_id for it in known.assessment.comparison.diverged if not it.is_stored)})
+        raise PluginError(f"the claims belong to several clusters ({', '.join(ids)}). Choose one with --cluster-id")
+    missing = f"no PersistentVolumeClaim has data from cluster {cluster_id}"
+    return _of_volumes(known, "from-volumes", cluster_id, wanted.claim, missing)
+
+
+def _check_needed(known: Copies, claim: str | None) -> None:
+    """Raise PluginError if the source is the good data of members that serve."""
+    cluster = known.evidence.cluster
+    is_doubtful = known.assessment.history.doubt or BlockReason.CORRUPT in cluster.reported.blocked
+    if known.evidence.serving and not is_doubtful and claim in {None, *cluster.record.all_members}:
         raise PluginError(
-            f"{health.name} has a quorum that serves all the data on its volumes, so nothing needs to be restored"
+            f"{known.name} has a quorum that serves all the data on its volumes, so nothing needs to be restored"
         )
-    claims = _claims(kube, health)
-    cluster_id = health.status.get("clusterID") or _earlier_id(claims, claim)
-    names = _with_id(claims, cluster_id, claim)
-    if not names:
-        raise PluginError(f"no PersistentVolumeClaim has data from cluster {cluster_id}. Use --from-backup")
-    states = {name_of(each): state for each in claims if (state := _state(each))}
-    voters = [member for member in health.voters if member.name in ([claim] if claim else names)]
-    good = [member for member in voters if member.name not in states]
-    answering = [member for member in good if member.answer is not None]
-    if health.status.get("clusterID") and health.voters and not voters:
-        lost = "all writes since that volume's member left the cluster, which may have been long ago"
-    elif rolled_back:
-        lost = (
-            "all writes since the rollback. The writes that the rollback dropped are recovered if a volume still has "
-            "them"
-        )
-    elif claim is None and health.voters and len(answering) >= quorum(len(health.voters)):
-        lost = "none, if the WALs of a majority of the members can be read"
-    elif claim is None and (len(good) >= quorum(len(health.voters)) or not health.voters):
-        lost = "none if a majority of the volumes can be read, otherwise possibly the most recent writes"
-    else:
-        lost = "possibly the most recent writes, if they hadn't reached this member"
-    if claim in states:
-        lost += f". Be careful with {claim}: {states[claim].meaning}"
-    return _of_volumes(health, "from-volumes", cluster_id, names, claim, lost)
 
 
-def _is_own_good_data(health: Health, claim: str | None) -> bool:
-    """Return whether the source is a member's volume, and nothing says that the members have different data."""
-    reasons = {each["reason"] for each in health.status.get("plan", {}).get("blocked", ())}
-    return BlockReason.CORRUPT not in reasons and claim in {None, *(member.name for member in health.members)}
-
-
-def _state(claim: Json) -> DataState | None:
-    return state_in(claim["metadata"].get("annotations", {}))
-
-
-def undo(kube: Kube, health: Health, claim: str | None) -> Source:
-    """Return the source for the volumes that the last restore has replaced. Raises PluginError."""
-    replaced = health.status.get("membership", {}).get("replaced")
+def _undo(known: Copies, wanted: Wanted) -> Source:
+    replaced = known.evidence.cluster.record.former_clusters
     if not replaced:
-        raise PluginError(f"{health.name} hasn't been restored in place, so there is nothing to undo")
-    cluster_id = replaced[-1]["clusterID"]
-    names = _with_id(_claims(kube, health), cluster_id, claim)
-    if not names:
-        raise PluginError(
-            f"the volumes from before the last restore (cluster {cluster_id}) have been deleted. Use --from-backup"
-        )
-    lost, first = "all writes since the last restore", health.status.get("restore", {}).get("newRevision")
-    if first and health.revision is not None and health.revision >= first:
-        lost += f", at least {count(health.revision - first, 'revision')}"
-    if claim is not None:
-        lost += f", and any earlier writes that hadn't reached {claim}"
-    return _of_volumes(health, "undo", cluster_id, names, claim, lost)
+        raise PluginError(f"{known.name} hasn't been restored in place, so there is nothing to undo")
+    cluster_id = hex_id(replaced[-1].cluster_id)
+    missing = f"the volumes from before the last restore (cluster {cluster_id}) have been deleted"
+    return _of_volumes(known, "undo", cluster_id, wanted.claim, missing)
 
 
-def _of_volumes(health: Health, suffix: str, cluster_id: str, names: list[str], claim: str | None, lost: str) -> Source:
-    spec = {"volumes": {"clusterID": cluster_id} | ({"claimName": claim} if claim else {})}
-    which = (
-        f"the volume {claim or names[0]}"
-        if claim or not names[1:]
-        else f"the most up-to-date of the volumes {', '.join(names)}"
-    )
-    return Source(suffix, spec, which, lost, _estimate(_VOLUME_SECONDS, _size(health)))
-
-
-def _claims(kube: Kube, health: Health) -> list[Json]:
-    found = clusters.labelled(kube, "persistentvolumeclaims", health.cluster)
-    there = (each for each in found if each.get("status", {}).get("phase") != "Lost")
-    return [each for each in there if "deletionTimestamp" not in each["metadata"]]
-
-
-def _with_id(claims: list[Json], cluster_id: str, wanted: str | None) -> list[str]:
+def _of_volumes(known: Copies, suffix: str, cluster_id: str, claim: str | None, missing: str) -> Source:
     """Return the claims that the operator would use. One with wrong data counts only if it is named."""
-    own = {name_of(each): _state(each) for each in claims if label(each, CLUSTER_ID) == cluster_id}
-    names = [name for name, state in own.items() if wanted or state not in ONLY_IF_NAMED]
-    if own and not names:
-        found = "; ".join(f"{name}: {state.meaning}" for name, state in own.items() if state)
-        raise PluginError(f"the operator can't choose a volume ({found}). Choose one with --claim")
-    if wanted is not None and wanted not in names:
-        raise PluginError(f'"{wanted}" is not a claim with data from cluster {cluster_id}.{nearest(wanted, names)}')
-    return names
-
-
-def _earlier_id(claims: list[Json], wanted: str | None) -> str:
-    """Return the ID on the claims of a deleted EtcdCluster, without those that one of its restores had replaced."""
-    named = [each for each in claims if name_of(each) == wanted]
-    current = named or [each for each in claims if not is_replaced(label(each, CLUSTER_UID))]
-    found = sorted({label(each, CLUSTER_ID) for each in current} - {""})
-    if not found:
-        raise PluginError("the cluster has not started yet, and no claim has the ID of an earlier one")
-    if found[1:]:
-        raise PluginError(f"the claims belong to several clusters ({', '.join(found)}). Choose a claim with --claim")
-    return found[0]
-
-
-def _size(health: Health) -> int:
-    return max((each.size for each in health.answers), default=health.status.get("sizing", {}).get("databaseBytes", 0))
+    if known.denied is not None:
+        raise known.denied
+    found = known.assessment
+    volumes = (each for each in found.copies if each.medium is Medium.VOLUME and each.cluster_id == cluster_id)
+    own = {each.name: each for each in volumes if not each.flaw or each.name == claim}
+    if not own:
+        raise PluginError(f"{missing}. Use another source")
+    if claim is not None and claim not in own:
+        raise PluginError(f'"{claim}" is not a claim with data from cluster {cluster_id}.{nearest(claim, own)}')
+    names = [claim] if claim else [name for name, each in own.items() if each.state not in ONLY_IF_NAMED]
+    if not names:
+        states = "; ".join(f"{name}: {each.state.meaning}" for name, each in own.items() if each.state)
+        raise PluginError(f"the operator can't choose a volume ({states}). Choose one with --claim")
+    first, option = own[names[0]], found.options.get(Way.VOLUMES)
+    is_default = claim is None and cluster_id == found.history.cluster_id
+    loss = option.loss if is_default and option else loss_of(found.history, first)
+    which = f"the most up-to-date of the volumes {', '.join(names)}" if names[1:] else f"the volume {first.name}"
+    if not names[1:] and (first.state or len(own) > 1):
+        which += f" ({first.state.meaning if first.state else 'the other volumes may have later writes'})"
+    spec = {"volumes": {"clusterID": cluster_id} | ({"claimName": claim} if claim else {})}
+    return Source(suffix, spec, which, loss, _estimate(_VOLUME_SECONDS, known.size))
 
 
 def _estimate(fixed: int, size: int) -> int:

@@ -7,11 +7,9 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.stream import RestoreTarget
 from etcd_operator.api.times import timestamp
-from etcd_operator.resources.quantity import count
 from kubectl_etcd import clusters
 from kubectl_etcd.errors import PluginError
 from kubectl_etcd.terminal import BOLD, WARN, Styled, say, table
-from kubectl_etcd.units import age
 
 if TYPE_CHECKING:
     from kubectl_etcd.health import Health
@@ -20,14 +18,14 @@ if TYPE_CHECKING:
 CONDITION = "ContinuousBackupHealthy"
 
 
-def status_of(health: Health) -> Json:
+def status_of(cluster: Json) -> Json:
     """Return `status.backup.continuous`."""
-    return dict(health.status.get("backup", {}).get("continuous", {}))
+    return dict(cluster.get("status", {}).get("backup", {}).get("continuous", {}))
 
 
-def windows(health: Health) -> list[Json]:
+def windows(cluster: Json) -> list[Json]:
     """Return the windows, oldest first."""
-    return list(status_of(health).get("windows", ()))
+    return list(status_of(cluster).get("windows", ()))
 
 
 def show(kube: Kube, health: Health) -> None:
@@ -36,7 +34,7 @@ def show(kube: Kube, health: Health) -> None:
     if not verdict:
         return
     say()
-    if found := windows(health):
+    if found := windows(health.cluster):
         say("The change stream can restore any moment in these windows:")
         open_end = "now" if verdict["status"] == "True" else "unknown"
         rows = (
@@ -52,23 +50,33 @@ def show(kube: Kube, health: Health) -> None:
             "To restore one: ",
             Styled(clusters.typed(kube, health.cluster, "etcd", "restore", health.name, "--to-time", "TIME"), BOLD),
         )
-    if gap := status_of(health).get("lastGap"):
+    if gap := status_of(health.cluster).get("lastGap"):
         say(f"The last gap lasted from {gap['fromTime']} until {gap['untilTime']}.")
     if verdict["status"] != "True":
         say(Styled(verdict["reason"], WARN), f": {verdict['message']}")
 
 
-def check_target(health: Health, target: RestoreTarget, now: datetime) -> None:
-    """Raise PluginError with the nearest targets if no window has this one."""
-    found = windows(health)
-    if not found:
-        has_stream = "continuous" in health.cluster["spec"].get("backup", {})
-        why = "has no base snapshot yet" if has_stream else "is off (spec.backup.continuous)"
-        raise PluginError(f"the change stream of {health.name} {why}. Use --from-backup or --before")
+def check_past(target: RestoreTarget, now: datetime) -> None:
+    """Raise PluginError if the target is a time in the future."""
     if target.time is not None and target.time > now:
         raise PluginError(f"{target} is in the future: it is {timestamp(now)}. Check the time zone, or use --to-latest")
-    if target.revision is not None and _is_ahead(health, target.revision):
-        raise PluginError(f"{target} is in the future: the cluster is at revision {health.revision}")
+
+
+def is_before(found: list[Json], target: RestoreTarget) -> bool:
+    """Return whether the target is before all of these windows."""
+    return all(_position(each, target) < 0 for each in found)
+
+
+def check_target(cluster: Json, target: RestoreTarget, revision: int) -> None:
+    """Raise PluginError with the nearest targets if no window has this one. `revision` is a quorum's, or 0."""
+    found = windows(cluster)
+    if not found:
+        has_stream = "continuous" in cluster["spec"].get("backup", {})
+        why = "has no base snapshot yet" if has_stream else "is off (spec.backup.continuous)"
+        raise PluginError(f"the change stream of {clusters.name_of(cluster)} {why}. Use --from-backup or --before")
+    # A history that a rollback has discarded may have higher revisions than the cluster.
+    if revision and (target.revision or 0) > max(revision, *(each.get("untilRevision", 0) for each in found)):
+        raise PluginError(f"{target} is in the future: the cluster is at revision {revision}")
     if target == RestoreTarget() or any(_position(each, target) == 0 for each in found):
         return
     field, flag = ("Revision", "--to-revision") if target.time is None else ("Time", "--to-time")
@@ -79,12 +87,6 @@ def check_target(health: Health, target: RestoreTarget, now: datetime) -> None:
     raise PluginError(f"the change stream doesn't cover {target}. The nearest target is {choices}{older}")
 
 
-def _is_ahead(health: Health, revision: int) -> bool:
-    """A history that a rollback has discarded may have higher revisions than the cluster."""
-    is_in_closed_window = any(revision <= each.get("untilRevision", 0) for each in windows(health))
-    return bool(health.has_quorum) and revision > (health.revision or revision) and not is_in_closed_window
-
-
 def _position(window: Json, target: RestoreTarget) -> int:
     """Return -1 if the target is before the window, 1 if it is after it, and otherwise 0."""
     if target.time is not None:
@@ -92,18 +94,3 @@ def _position(window: Json, target: RestoreTarget) -> int:
         return (target.time > end) - (target.time < start)
     revision = target.revision or 0
     return int(revision > window.get("untilRevision", revision)) - int(revision < window["fromRevision"])
-
-
-def loss(health: Health, target: RestoreTarget, now: datetime) -> str:
-    """Return which writes a restore to the target would lose."""
-    if target.time is not None:
-        return f"all writes after {target} ({age(str(target), now)} ago)"
-    last = windows(health)[-1]
-    revision = target.revision or last.get("untilRevision")
-    if revision is None:
-        is_current = clusters.condition(health.cluster, CONDITION).get("status") == "True"
-        if is_current:
-            return "possibly the writes of the last seconds, and all that are made during the restore"
-        return "the writes that the change stream couldn't upload, if there are any"
-    missing = (health.revision or 0) - revision
-    return f"all writes after revision {revision}" + (f": at least {count(missing, 'revision')}" if missing > 0 else "")

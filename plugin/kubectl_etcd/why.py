@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from typing import TYPE_CHECKING
 
@@ -82,6 +83,9 @@ def _restores(kube: Kube, health: Health) -> Iterator[Finding]:
                 f"{status.get('message', 'waiting for the operator')}"
             )
             commands = [f"get etcdrestore {name} -o wide --watch"]
+            if patch := re.search(r"run: kubectl -n \S+ (patch etcdrestore \S+ --type=merge -p) '(\S+)'$", words):
+                words = f"{words[: patch.start()]}run the second command."
+                commands.append(" ".join(patch.groups()))
             if restore["spec"].get("paused"):
                 resume = f'patch etcdrestore {name} --type=merge -p {{"spec":{{"paused":false}}}}'
                 commands = [resume, f"delete etcdrestore {name}"]

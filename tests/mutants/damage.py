@@ -63,20 +63,6 @@ ALL = (
         ("a rollback stays when the revision catches up", "rollback or _detected(state)", "_detected(state)"),
     ),
     *mutations(
-        "plan/in_place/volumes.py",
-        ("an outdated volume never wins by its term", "return is_preferred, log.revision", "return True, log.revision"),
-        ("a bad volume doesn't count toward the majority", " - survey.verdicts.keys()", ""),
-        ("a damaged volume is no source", "{DataState.DAMAGED, DataState.SUPERSEDED}", "{DataState.SUPERSEDED}"),
-        (
-            "the history before an accepted rollback is no source",
-            "{DataState.DAMAGED, DataState.SUPERSEDED}",
-            "{DataState.DAMAGED}",
-        ),
-        ("only a user chooses among disputed volumes", "found in {DataState.DISPUTED, DataState.UNVERIFIED}", "False"),
-        ("a good majority beats any other volume", "max(good if majority else survey.logs,", "max(survey.logs,"),
-        ("a volume below its minimum revision is outdated", "log.revision < minimum_revision(state, name)", "False"),
-    ),
-    *mutations(
         "plan/planner.py",
         ("nothing is decided during a rollback", "    contain_rollback,\n", ""),
         ("a claim that an emergency has protected stays", "    keep_claims,\n    hibernate", "    hibernate"),
@@ -88,7 +74,7 @@ ALL = (
     ),
     *mutations(
         "plan/rollback.py",
-        ("a rollback stops traffic", "(record.rolled_back or name in (*record.held, *lacking))", "False"),
+        ("a rollback stops traffic", "(record.has_old_data or name in (*record.held, *lacking))", "False"),
         ("a rollback stops the newer member", "name in record.held and may_run", "False and may_run"),
         ("a superseded claim is marked before its member is replaced", "stops or mark_superseded(state)", "stops"),
     ),

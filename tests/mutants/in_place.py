@@ -25,7 +25,6 @@ ALL = (
         "plan/facts/in_place.py",
         ("only the cluster with the named ID is replaced", "spec.cluster_id == record.cluster_id and ", ""),
         ("a quorum that serves isn't restored from its own volumes", " and not is_needless(state, spec)", ""),
-        ("only the newest kept volumes start a restore", "max(ages)", "min(ages)"),
         ("a node that can't be read isn't switched off", "        return node in stopped\n", "        return True\n"),
     ),
     *mutations(
@@ -85,23 +84,7 @@ ALL = (
         "plan/in_place/views.py",
         ("the new cluster doesn't clean up the old members", "_hiding(state.observed, old.named)", "state.observed"),
         ("the old cluster doesn't clean up the new members", "_hiding(state.observed, new.named)", "state.observed"),
-        ("no client has seen the new revision", "revision=last_revision + REVISION_GAP", "revision=0"),
-    ),
-    *mutations(
-        "plan/in_place/volumes.py",
-        ("every volume that may be better is waited for", "if survey.awaited and not majority:", "if not survey.logs:"),
-        ("a learner is no part of a majority", "survey.logs.keys() & voters", "survey.logs"),
-        ("a later term beats a longer log", "log.term, log.index, name", "log.index, name"),
-        ("the longer log wins", "log.term, log.index, name", "log.term, name"),
-        ("a volume that can't be read isn't empty", "if pod.error_reason in _NO_LOG:", "if pod.error_reason:"),
-        ("the log of another cluster isn't used", "if log.cluster_id == source.cluster_id", "if log"),
-        ("the log of a removed member isn't used", "if log.removed:", "if False:"),
-        ("an earlier inspection doesn't count", " and is_built_from(pod, body)", ""),
-        (
-            "a volume on a lost node needs the user's word",
-            "is_off(state, node, request.spec.stopped_nodes)",
-            "is_away(state, node)",
-        ),
+        ("no client has seen the new revision", " + REVISION_GAP", " * 0"),
     ),
     *mutations(
         "plan/rules/pods.py",

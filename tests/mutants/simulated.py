@@ -233,9 +233,9 @@ FAULTS = (
     ),
     Fault(
         "the worst log is restored",
-        "plan/in_place/volumes.py",
-        "name = max(",
-        "name = min(",
+        "recovery/compare.py",
+        "return max(current, ",
+        "return min(logs, ",
         "restored from the volumes of two survivors, of which member 3 lags behind",
         "I9: acknowledged writes are lost",
     ),

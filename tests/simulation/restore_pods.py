@@ -161,6 +161,8 @@ def _inspected(data: DataDirectory, old: int) -> Json:
     term, index = data.log.up_to_date
     sizes = {"databaseBytes": _SIZE, "dataBytes": _SIZE}
     position = {"term": term, "index": index, "revision": max(1, data.log.revision - (data.log.revision > old))}
+    position |= {"unapplied": data.log.revision - position["revision"], "memberID": hex_id(data.member_id)}
+    position |= {"voters": sorted(map(hex_id, data.log.voters))}
     return {"clusterID": hex_id(data.cluster_id), **position, **sizes, "modifiedAt": _TIME}
 
 

@@ -13,6 +13,7 @@ from etcd_operator.api.pin import Pin
 from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.api.sizing import Sizing
 from etcd_operator.record import (
+    Doubt,
     InPlace,
     MembershipRecord,
     PendingCleanup,
@@ -51,6 +52,9 @@ RESTORE = Restore(
     "ab",
     authentication=True,
     target=StreamPoint("revision 2", "t", 4, arriving=True),
+    doubt=Doubt.COPIED,
+    unread=("e",),
+    stored_revision=2,
 )
 MAINTENANCE = Maintenance(
     Round(RoundCause.REQUESTED, NOW, ("a",), Turn("a", "uid", 5, NOW, started=True), 7, LATER, "failed"),
@@ -73,6 +77,7 @@ ONE_CLUSTER = MembershipRecord(
     restore=RESTORE,
     no_backup_at="store/path",
     recovered=True,
+    copied=True,
     replaces=("earlier",),
     former_clusters=(Replaced(0xDEF, "restore", "3.5.35", 9),),
     abandoned=(("e", "node"),),

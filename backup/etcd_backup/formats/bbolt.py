@@ -5,6 +5,7 @@ etcd's Snapshot call doesn't report the revision of what it sends.
 
 from __future__ import annotations
 
+import json
 import os
 import struct
 from contextlib import contextmanager
@@ -79,10 +80,11 @@ class Contents:
 
 @dataclass(frozen=True, slots=True)
 class Applied:
-    """A member's database: its contents, and the index of the last log entry that it has applied."""
+    """A member's database: its contents, the index of the last log entry that it has applied, and the voters' IDs."""
 
     contents: Contents
     index: int
+    voters: tuple[str, ...] = ()
 
 
 EMPTY = Applied(Contents(FIRST_REVISION, "", (), authentication=False), 0)
@@ -135,9 +137,18 @@ def read_applied(file: BinaryIO) -> Applied:
         database = Database(file, newest_meta(file))
         database.check_pages()
         index = dict(database.items(b"meta")).get(b"consistent_index", b"")
-        return Applied(_contents(database), int.from_bytes(index, "big"))
+        return Applied(_contents(database), int.from_bytes(index, "big"), _voters(database))
     except MALFORMED as error:
         raise DamagedError(f"its pages can't be read ({error})") from error
+
+
+def _voters(database: Database) -> tuple[str, ...]:
+    """A member list that can't be parsed proves no majority, but the keys can still be restored."""
+    try:
+        members = [json.loads(bytes(value)) for _, value in database.items(b"members")]
+        return tuple(f"{each['id']:x}" for each in members if not each.get("isLearner"))
+    except (ValueError, KeyError, TypeError, AttributeError):
+        return ()
 
 
 @_as_damage()

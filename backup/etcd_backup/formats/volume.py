@@ -58,6 +58,8 @@ class Volume:
             "storageVersion": self.applied.contents.storage_version,
             "modifiedAt": write_time(self.modified),
             "removed": self.log.removed_at is not None,
+            "unapplied": self.log.last.number - self.applied.index,
+            "voters": list(self.applied.voters) if self.log.changed_at <= self.applied.index else [],
         }
 
 

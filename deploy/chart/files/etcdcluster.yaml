@@ -1877,6 +1877,12 @@ spec:
                         index: {type: integer, format: int64, description: The Raft index of the last entry in the volume's WAL.}
                         sizeBytes: {type: integer, format: int64, description: The size of the data on the volume.}
                         majority: {type: boolean, description: Whether the operator compared the WALs of a majority of the voting members.}
+                    doubt: {type: string, enum: [Copied, RolledBack, Diverged], description: Why revisions don't show which writes the source has.}
+                    storedRevision: {type: integer, format: int64, description: The newest revision that volumes.orNewer has found in the store.}
+                    unread:
+                      description: PersistentVolumeClaims that the restore hasn't read, and which may have newer data.
+                      type: array
+                      items: {type: string}
                     copies:
                       description: |-
                         PersistentVolumeClaims from earlier attempts that contain a complete copy of the backup. They
@@ -2001,6 +2007,9 @@ spec:
                           podUID: {type: string}
                     recovered:
                       description: Whether kubectl etcd recover has given this cluster the members of the one in replaces.
+                      type: boolean
+                    copied:
+                      description: Whether the volumes may be old copies, so that no member starts until they are restored or accepted.
                       type: boolean
                     noBackupAt:
                       description: |-
@@ -2197,12 +2206,48 @@ spec:
                     restore: *restore
                 recovery:
                   description: |-
-                    Your recovery options. Only set if the cluster has lost its quorum, its data was rolled back, or a
-                    deleted EtcdCluster with the same name left volumes behind.
+                    Your recovery options. Only set if the cluster has lost its quorum, its data was rolled back, its
+                    status was lost, or a deleted EtcdCluster with the same name left objects behind.
                   type: object
                   required: [plan]
                   properties:
                     plan: {type: string, description: "What remains of each member, the recovery options, and the data that each option would lose."}
+                    recommended: {type: string, description: "The best option: Members, Newest, Volumes, Stream or Backup. Unset if you have to choose."}
+                    dataLoss:
+                      description: What the recommended option would lose, or else the best copy.
+                      type: object
+                      required: [certainty, message]
+                      properties:
+                        certainty: {type: string, description: "None if it is proved that no acknowledged write is lost, Known if some are, or Unknown."}
+                        message: {type: string}
+                        afterRevision: {type: integer, format: int64, description: All writes up to this revision are kept.}
+                        minRevisions: {type: integer, format: int64, description: At least this many revisions are lost.}
+                    unexamined:
+                      description: The copies that haven't been read to their end, and may have the newest data.
+                      type: array
+                      items: &copy
+                        type: object
+                        required: [kind, name]
+                        properties:
+                          kind: {type: string, description: "Members, Volume, Backup or Stream."}
+                          name: {type: string}
+                          clusterID: {type: string}
+                          message: {type: string, description: Why the copy can't be read at the moment.}
+                    diverged:
+                      description: The copies of other histories, which can't be ranked against this one.
+                      type: array
+                      items: *copy
+                    lastSeen:
+                      description: The highest revision that the operator saw before the status or the EtcdCluster was lost.
+                      type: object
+                      required: [clusterID, revision, member, at]
+                      properties:
+                        clusterID: {type: string}
+                        revision: {type: integer, format: int64}
+                        member: {type: string}
+                        at: {type: string, format: date-time}
+                        afterRollback: {type: string, description: The rollback that had been accepted by then.}
+                    fromNewest: {type: string, description: "An EtcdRestore manifest that restores the volumes or the store, whichever has more data."}
                     fromVolumes: {type: string, description: An EtcdRestore manifest that restores from the volumes.}
                     fromStream: {type: string, description: An EtcdRestore manifest that restores from the change stream.}
                     fromBackup: {type: string, description: An EtcdRestore manifest that restores from the newest backup.}

@@ -44,8 +44,8 @@ spec:
             metadata: {type: object}
             spec:
               description: |-
-                The cluster to restore and the source of the data. After creation, only paused, stopFirst and
-                stoppedNodes can be changed.
+                The cluster to restore and the source of the data. After creation, only paused, stopFirst,
+                stoppedNodes, skipVolumes and skipStore can be changed.
               type: object
               required: [clusterName, clusterID]
               x-kubernetes-validations:
@@ -57,7 +57,13 @@ spec:
                     (has(self.backup) ? self.backup == oldSelf.backup : has(self.volumes) && self.volumes == oldSelf.volumes) &&
                     has(self.storageClassName) == has(oldSelf.storageClassName) &&
                     (!has(self.storageClassName) || self.storageClassName == oldSelf.storageClassName)
-                  message: "only paused, stopFirst and stoppedNodes can change: delete this EtcdRestore, and apply another"
+                  message: "only paused, stopFirst, stoppedNodes, skipVolumes and skipStore can change: delete this EtcdRestore, and apply another"
+                - rule: >-
+                    !has(self.volumes) || !has(self.volumes.orNewer) ||
+                    !has(self.volumes.claimName) && self.volumes.clusterID == self.clusterID
+                  message: "volumes.orNewer compares all copies of the cluster that is replaced: remove claimName, and use the same clusterID twice"
+                - rule: has(self.volumes) || !has(self.skipVolumes) && !has(self.skipStore)
+                  message: "skipVolumes and skipStore only apply to a restore from volumes: remove them"
               properties:
                 clusterName:
                   description: The name of an EtcdCluster in the same namespace.
@@ -190,6 +196,38 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 253
+                    orNewer:
+                      description: |-
+                        Also reads the newest backup and the change stream at this path, and restores them instead if
+                        they have more data than the volumes. The store isn't read if the volumes prove to be complete.
+                      type: object
+                      required: [storeName, path]
+                      properties:
+                        storeName: {type: string, minLength: 1, maxLength: 253, description: The name of an EtcdBackupStore in the same namespace.}
+                        path:
+                          description: The cluster's folder in the store, NAMESPACE/NAME/UID, or the status.path of an EtcdBackup.
+                          type: string
+                          maxLength: 1024
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*){2,3}$')
+                              message: use NAMESPACE/NAME/UID or the status.path of an EtcdBackup
+                        revision: {type: integer, format: int64, minimum: 1, description: Reads the change stream only up to this revision.}
+                        identitySecretName:
+                          description: The name of a Secret whose identity.txt contains the private key for an encrypted backup.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                skipVolumes:
+                  description: |-
+                    PersistentVolumeClaims that a restore from volumes doesn't wait for. Writes that only they have are
+                    missing from the restored cluster. The claims are kept.
+                  type: array
+                  maxItems: 64
+                  x-kubernetes-list-type: set
+                  items: {type: string, minLength: 1, maxLength: 253}
+                skipStore:
+                  description: If true, a restore from volumes continues although a backup or the change stream may be newer.
+                  type: boolean
                 acceptCorrupt:
                   description: Allows restoring data for which etcd has raised the CORRUPT alarm.
                   type: boolean
@@ -230,6 +268,19 @@ spec:
                 progress: {type: string, description: "The current step, in a few words."}
                 message: {type: string, description: "The current step in detail, or what is wrong and how to fix it."}
                 lost: {type: string, description: The writes that are missing from the restored cluster.}
+                dataLoss:
+                  description: The same as lost, for programs.
+                  type: object
+                  required: [certainty, message]
+                  properties:
+                    certainty: {type: string, description: "None if it is proved that no acknowledged write is lost, Known if some are, or Unknown."}
+                    message: {type: string}
+                    afterRevision: {type: integer, format: int64, description: All writes up to this revision are kept.}
+                    minRevisions: {type: integer, format: int64, description: At least this many revisions are lost.}
+                unexamined:
+                  description: PersistentVolumeClaims that the restore hasn't read, and which may have newer data.
+                  type: array
+                  items: {type: string}
                 source:
                   description: The backup or PersistentVolumeClaim that the data comes from.
                   type: object

@@ -46,6 +46,10 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
+  # Whether a volume is lost with its node. Without this permission, a restore waits for the volume of a deleted node.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
   # Whether volumes can be expanded. Without this permission, the operator tries it, and reports the API server's error.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]

@@ -197,7 +197,7 @@ def _why_interrupted(observed: BackupObservation, job: BackupJob) -> str:
         return "its node is lost; another Job continues"
     current = () if observed.cluster is None else recorded_emergencies(observed.cluster.record)
     # The snapshot of a cluster that a restore has stopped is still right.
-    is_wrong = not {Emergency.ROLLBACK, Emergency.DATA_DIFFERS}.isdisjoint(current)
+    is_wrong = not {Emergency.ROLLBACK, Emergency.COPIED, Emergency.DATA_DIFFERS}.isdisjoint(current)
     return "the data may be wrong, so no backup may be pruned" if is_wrong and not job.ended else ""
 
 

@@ -17,7 +17,7 @@ from etcd_operator.plan.facts.service import APPLY_SERVICE
 from etcd_operator.plan.holds import Emergency, recorded_emergencies
 from etcd_operator.plan.in_place.phases import restore_action
 from etcd_operator.record import RestorePhase
-from etcd_operator.resources.quantity import count
+from etcd_operator.recovery.loss import loss_of_restore
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
@@ -237,7 +237,9 @@ def _source(spec: RestoreSpec, restore: Restore | None, last_revision: int) -> J
     if restore.target is not None:
         source |= {"targetRevision": restore.revision, "usersAsOf": restore.created_at}
         source |= {"targetTime": restore.target.time} if restore.target.time else {}
-    fields: Json = {"source": source, "lost": _lost(spec, restore, last_revision, is_verified=is_verified)}
+    loss = loss_of_restore(restore, hex_id(spec.cluster_id), last_revision)
+    fields: Json = {"source": source, "lost": loss.message, "dataLoss": loss.to_json()}
+    fields |= {"unexamined": list(restore.unread)} if restore.unread else {}
     if is_verified or restore.volume is None:
         fields["revision"] = restore.revision
     if is_verified:
@@ -246,21 +248,6 @@ def _source(spec: RestoreSpec, restore: Restore | None, last_revision: int) -> J
             "authentication": "Enabled" if restore.authentication else "Disabled",
         }
     return fields | ({"lastKnownRevision": last_revision} if last_revision else {})
-
-
-def _lost(spec: RestoreSpec, restore: Restore, last_revision: int, *, is_verified: bool) -> str:
-    """Return which writes the restored cluster lacks. Revisions can only be compared within one cluster."""
-    missing = last_revision - restore.revision
-    if restore.source_cluster_id != hex_id(spec.cluster_id):
-        return f"all writes to cluster {hex_id(spec.cluster_id)}"
-    if restore.volume is None:
-        end = restore.created_at if restore.target is None else restore.target.time or f"revision {restore.revision}"
-        return f"writes after {end}" + (f", at least {count(missing, 'revision')}" if missing > 0 else "")
-    if is_verified and missing > 0:
-        return f"at least {count(missing, 'revision')}"
-    if not restore.volume.majority:
-        return "possibly the most recent writes"
-    return "nothing" if is_verified else "unknown until the WAL is replayed"
 
 
 def _conditions(observed: RestoreObservation, fields: Json, blocked: str) -> list[Json]:

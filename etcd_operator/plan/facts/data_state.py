@@ -32,7 +32,9 @@ def verdicts(state: ClusterState) -> dict[str, Verdict]:
     claims = {**state.observed.kept_claims, **state.observed.claims}
     saved = {name: read_verdict(claim.meta.annotations) for name, claim in claims.items()}
     record, cluster_id = state.record, hex_id(state.record.cluster_id or 0)
-    for name, claim in state.observed.claims.items() if record.accepts_clients else ():
+    # Without a true list of the members, every claim would look like a removed member's.
+    is_recorded = record.accepts_clients and bool(record.named or record.is_guest) and not record.copied
+    for name, claim in state.observed.claims.items() if is_recorded else ():
         if name in record.all_members and may_have_data(state, name):
             saved[name] = _of_member(state, name, saved[name])
         elif claim.meta.labels.get(CLUSTER_ID) == cluster_id:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import json
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.evidence import evidence
 from etcd_operator.plan.holds import Emergency, emergencies
+from etcd_operator.recovery.inventory import earlier_cluster_id, history_of, is_before_rollback
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
 
 if TYPE_CHECKING:
@@ -30,12 +33,16 @@ def may_start(state: ClusterState, spec: RestoreSpec) -> bool:
         return False
     if record.accepts_clients:
         return spec.cluster_id == record.cluster_id and not is_needless(state, spec)
-    source = spec.source.volumes
-    if record.bootstrapped or source is None or not spec.uses_own_volumes:
+    if record.bootstrapped:
         return False
-    newest = earlier_cluster_id(state.observed)
-    # Claims of the first release have no ID.
-    return source.claim_name in earlier_claims(state.observed) if newest is None else newest == hex_id(spec.cluster_id)
+    source, newest = (
+        spec.source.volumes,
+        earlier_cluster_id(state.observed.kept_claims.values(), state.observed.last_seen),
+    )
+    if newest is None:  # claims of the first release have no ID
+        return source is not None and spec.uses_own_volumes and source.claim_name in earlier_claims(state.observed)
+    # A cluster that has begun to start without the earlier data isn't replaced by a backup.
+    return newest == hex_id(spec.cluster_id) and (spec.uses_own_volumes or not record.voters)
 
 
 def is_needless(state: ClusterState, spec: RestoreSpec) -> bool:
@@ -48,20 +55,13 @@ def restores_same_data(spec: RestoreSpec, record: MembershipRecord, current: Ite
     source = spec.source.volumes
     if source is None or not spec.uses_own_volumes or source.claim_name not in {None, *record.all_members}:
         return False
-    return {Emergency.ROLLBACK, Emergency.DATA_DIFFERS, Emergency.DATA_IN_DOUBT}.isdisjoint(current)
+    return {Emergency.ROLLBACK, Emergency.COPIED, Emergency.DATA_DIFFERS, Emergency.DATA_IN_DOUBT}.isdisjoint(current)
 
 
 def earlier_claims(observed: Observation) -> dict[str, Claim]:
     """Return the claims that a deleted EtcdCluster of this name has left, without those that a restore had replaced."""
     claims = observed.kept_claims.items()
     return {name: claim for name, claim in claims if not is_replaced(claim.meta.labels.get(CLUSTER_UID, ""))}
-
-
-def earlier_cluster_id(observed: Observation) -> str | None:
-    """Return the cluster ID on the newest of these claims; None if there is none, or it has no such label."""
-    claims = earlier_claims(observed)
-    ages = [(each.data_since, each.name) for each in observed.unowned if each.data_since and each.name in claims]
-    return claims[max(ages)[1]].meta.labels.get(CLUSTER_ID) if ages else None
 
 
 def source_claims(state: ClusterState, source: VolumeSource) -> dict[str, Claim]:
@@ -88,10 +88,24 @@ def last_revision(state: ClusterState) -> int:
     statuses = (view.status for name, view in observed.etcd.views.items() if name in record.all_members)
     return max(
         observed.cluster.reported.revision,
-        0 if record.rollback is None else record.rollback.expected,
+        history_of(evidence(observed)).highest,
         0 if record.restore is None else record.restore.new_revision,
         *(status.revision for status in statuses if not isinstance(status, Unknown)),
     )
+
+
+def is_given_up(state: ClusterState, path: str, revision: int) -> bool:
+    """Return whether the backup at `path`, with its stream to `revision`, may be from before an accepted rollback."""
+    backups = () if isinstance(state.observed.backups, Unknown) else state.observed.backups
+    return is_before_rollback(
+        state.record, revision, next((it.after_rollback for it in backups if it.path == path), "")
+    )
+
+
+def patch_command(state: ClusterState, request: RestoreRequest, **fields: object) -> str:
+    """Return the command that sets these fields in the spec of the EtcdRestore."""
+    patch = json.dumps({"spec": fields}, separators=(",", ":"))
+    return f"kubectl -n {state.identity.namespace} patch etcdrestore {request.meta.name} --type=merge -p '{patch}'"
 
 
 def future_target(state: ClusterState, request: RestoreRequest, revision_at_start: int) -> str | None:

@@ -265,7 +265,7 @@ def backup_problem(
     if flaw := found.problem or ("it has no change stream" if settings.target and not found.target else ""):
         message = f"{path} can't be restored: {flaw}"
         return BlockReason.BACKUP_REJECTED, f"{message}. To continue, {settings.advice('path')} to another backup"
-    if settings.in_place and settings.target is None and path != settings.path:
+    if settings.in_place and settings.target is None and path != settings.path and not settings.or_newer:
         message = (
             f"{settings.path} doesn't name a single backup, and the newest backup may contain the mistake that you "
             "want to undo"
@@ -317,9 +317,9 @@ def _in_place_problem(
     snapshot, backup = pod.reports.snapshot, state.observed.source_backup
     if settings.volumes is None or settings.volumes.claim_name is not None or snapshot is None:
         return None
-    way = f"To use the volume anyway, {settings.advice('volumes.claimName')}"
+    way = f"To use the newest data, delete the EtcdRestore and run `kubectl etcd restore {state.identity.name}`"
     if newer := _newer_stream(recorded, snapshot.revision, state.takeover.streamed):
-        return BlockReason.NO_USABLE_VOLUME, f"{newer}. Restore the stream's latest write instead. {way}"
+        return BlockReason.NO_USABLE_VOLUME, f"{newer}. {way}"
     if isinstance(backup, Unknown):
         return (
             BlockReason.NO_USABLE_VOLUME,
@@ -329,7 +329,7 @@ def _in_place_problem(
         message = (
             f"{recorded.path} has revision {snapshot.revision}, but the backup {backup.path} has {backup.revision}"
         )
-        return BlockReason.NO_USABLE_VOLUME, f"{message}. Restore that backup instead. {way}"
+        return BlockReason.NO_USABLE_VOLUME, f"{message}. {way}"
     return None
 
 
@@ -338,7 +338,7 @@ def _newer_stream(recorded: Restore, revision: int, streamed: int | None) -> str
     if streamed == 0 and not (recorded.volume and recorded.volume.majority):
         return f"{recorded.path} has revision {revision}, and the change stream may be newer"
     if streamed and revision < streamed:
-        return f"{recorded.path} has revision {revision}, but the change stream reaches {streamed}"
+        return f"{recorded.path} has revision {revision}, but the store has {streamed}"
     return ""
 
 

@@ -25,7 +25,7 @@ def with_rollback(state: ClusterState) -> ClusterState:
 
     All rules see that, even while the cluster is paused or the status can't be saved. New writes soon hide it.
     """
-    found = _rollback(state)
+    found = state.record.rollback if state.record.copied else _rollback(state)
     return state if found == state.record.rollback else state.with_record(replace(state.record, rollback=found))
 
 
@@ -119,9 +119,12 @@ def accept_command(cluster: Cluster, rollback: Rollback) -> str:
 
 
 def rollback_blockers(state: ClusterState) -> Iterator[Blocker]:
-    """Report a rollback of the cluster, or else of single members."""
+    """Report that the volumes may be copies, or a rollback of the cluster or of single members."""
     cluster, highest = state.observed.cluster, state.observed.etcd.highest
-    if (rollback := state.record.rolled_back) is not None:
+    if state.record.copied:
+        message = f"the volumes may be old copies. To choose the data, run `kubectl etcd recover {cluster.meta.name}`"
+        yield from () if state.takeover.keeps_cas else [Blocker("start the members", BlockReason.STATUS_LOST, message)]
+    elif (rollback := state.record.rolled_back) is not None:
         given = cluster.meta.annotations.get(ACCEPT_ROLLBACK)
         other = "" if given is None else f" (the annotation's current value isn't {timestamp(rollback.since)})"
         paused = " Clients can still connect, because spec.paused is true." * cluster.spec.paused

@@ -8,14 +8,19 @@ from typing import TYPE_CHECKING, TypeGuard
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.plan.backup_verdicts import with_backup_verdict
 from etcd_operator.plan.check import combined
+from etcd_operator.plan.facts.evidence import evidence
+from etcd_operator.plan.facts.in_place import is_given_up, patch_command
 from etcd_operator.plan.facts.restore import restore_blockers
 from etcd_operator.plan.in_place.volumes import select_volume
 from etcd_operator.plan.model import Blocker, Create, Delete, Plan
 from etcd_operator.plan.restore_pods import deletion
 from etcd_operator.plan.rules.restore import record_restored, restart_restore, restore_first_member, select_backup
 from etcd_operator.plan.rules.versions import set_version
-from etcd_operator.record import PendingCleanup
+from etcd_operator.record import Doubt, PendingCleanup
+from etcd_operator.recovery.copies import Medium
+from etcd_operator.recovery.options import assess
 from etcd_operator.resources.claim import member_claim
+from etcd_operator.resources.data_state import DataState
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import CREATED_FOR
 
@@ -36,13 +41,25 @@ def prepare(old: ClusterState, new: ClusterState, request: RestoreRequest) -> Pl
     source = request.spec.source.volumes
     if source is not None and not new.record.voters:
         return select_volume(old, new, request, source)
-    decision = restart_restore(new) or select_backup(new) or set_version(new) or record_restored(new)
+    decision = restart_restore(new) or _select_backup(old, new) or set_version(new) or record_restored(new)
     if decision is None:
         plans = (restore_first_member(new), _first_claim(new), _inspections_ended(old, new))
         decision = combined(new, [plan for plan in plans if plan is not None] or [_prepared(new)])
     blocked = () if decision.record != new.record else (*_claim_blockers(new), *restore_blockers(new))
     decision = replace(decision, blocked=tuple(_with_remedy(old, request, each) for each in blocked))
     return with_backup_verdict(new, decision)
+
+
+def _select_backup(old: ClusterState, new: ClusterState) -> Plan | None:
+    """Record the backup, with what is known about the data that it replaces."""
+    plan = select_backup(new)
+    if plan is None or (restore := plan.record.restore) is None:
+        return plan
+    found = assess(evidence(old.observed))
+    unexamined = (each for each in found.comparison.unexamined if each.medium is Medium.VOLUME)
+    unread = tuple(each.name for each in unexamined if each.state is not DataState.OUTDATED)
+    doubt = Doubt.DIVERGED if is_given_up(old, restore.path, restore.revision) else found.history.doubt
+    return replace(plan, record=replace(plan.record, restore=replace(restore, unread=unread, doubt=doubt)))
 
 
 def keeping_claims(plan: Plan, new: ClusterState, request: RestoreRequest) -> Plan:
@@ -104,7 +121,10 @@ def _claim_blockers(new: ClusterState) -> tuple[Blocker, ...]:
 
 
 def _with_remedy(old: ClusterState, request: RestoreRequest, blocker: Blocker) -> Blocker:
-    """Add what a user can do if the Pod that restores the first member finds no node."""
+    """Add what a user can do if the store may be newer, or the Pod that restores the first member finds no node."""
+    if blocker.reason is BlockReason.NO_USABLE_VOLUME:
+        command = patch_command(old, request, skipStore=True)
+        return replace(blocker, message=f"{blocker.message}. To use the volume anyway, run: {command}")
     if blocker.reason is not BlockReason.UNSCHEDULABLE:
         return blocker
     message = blocker.message.rstrip(".")

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import json
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.cluster import VolumeSource
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
-from etcd_operator.plan.facts.in_place import is_away, is_off, source_claims
+from etcd_operator.plan.facts.in_place import is_away, is_off, patch_command, source_claims
 from etcd_operator.plan.facts.loss import claim_terminating
 from etcd_operator.plan.model import Blocker, Delete, Plan
 from etcd_operator.plan.state import REQUEUE_SOON
@@ -56,17 +55,12 @@ def fence_blocker(state: ClusterState, request: RestoreRequest) -> Blocker | Non
     if len(away) < _quorum(state):
         return None
     nodes = {node for node in away.values() if node}
+    command = patch_command(state, request, stoppedNodes=sorted({*stopped, *nodes}))
     message = (
         f"{', '.join(sorted(away))} may still be running on {', '.join(sorted(nodes))} and acknowledging writes. "
-        f"Bring these nodes back, or power them off and run: {stopped_nodes_command(state, request, nodes)}"
+        f"Bring these nodes back, or power them off and run: {command}"
     )
     return Blocker(_ACTION, BlockReason.MEMBERS_MAY_RUN, message)
-
-
-def stopped_nodes_command(state: ClusterState, request: RestoreRequest, nodes: set[str]) -> str:
-    """Return the command that adds `nodes` to `stoppedNodes`."""
-    patch = json.dumps({"spec": {"stoppedNodes": sorted({*request.spec.stopped_nodes, *nodes})}}, separators=(",", ":"))
-    return f"kubectl -n {state.identity.namespace} patch etcdrestore {request.meta.name} --type=merge -p '{patch}'"
 
 
 def stop_unused(state: ClusterState, members: Container[str], action: Action) -> Plan | None:
@@ -131,10 +125,7 @@ def _silent_members(state: ClusterState) -> dict[str, str | None]:
 
 def _earlier_members(state: ClusterState, request: RestoreRequest) -> dict[str, str | None]:
     """Return the members of a deleted EtcdCluster. Only their claims say where they ran."""
-    source = request.spec.source.volumes
-    if state.record.accepts_clients or source is None:
-        return {}
-    everyone = source_claims(state, replace(source, claim_name=None))
+    everyone = {} if state.record.accepts_clients else source_claims(state, VolumeSource(request.spec.cluster_id))
     return {name: claim.node for name, claim in everyone.items()}
 
 

@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
-from etcd_operator.api.cluster import Bootstrap
+from etcd_operator.api.cluster import Bootstrap, VolumeSource
 from etcd_operator.plan.facts.in_place import source_claims
 from etcd_operator.plan.facts.stream import streamed_revision
 from etcd_operator.plan.facts.versions import unsafe_version_reason
@@ -44,26 +44,39 @@ def new_view(
     cluster = state.observed.cluster
     rejected = old.target_version is not None and unsafe_version_reason(state) is not None
     version = old.target_version if rejected and old.target_version else cluster.spec.version
-    wanted = replace(cluster.spec, version=version, bootstrap=Bootstrap(restore=spec.source))
+    source = spec.source if new.restore and new.restore.volume else spec.or_newer or spec.source
+    wanted = replace(cluster.spec, version=version, bootstrap=Bootstrap(restore=source))
     observed = replace(
         _hiding(state.observed, old.named),
         cluster=replace(cluster, spec=wanted, record=new),
         unowned=tuple(each for each in state.observed.unowned if each.data_since is None),
+        source_backup=None if spec.skip_store else state.observed.source_backup,
     )
     takeover = Takeover(
         names=old.named | frozenset(state.observed.kept_claims),
-        revision=last_revision + REVISION_GAP,
+        revision=max(last_revision, old.rollback.expected if old.rollback else 0) + REVISION_GAP,
         keeps_cas=old.accepts_clients,
         client_ca=_kept_ca(state, earlier_uids(state, spec)),
         version=_source_version(old, spec),
-        streamed=streamed_revision(state.observed, old.epoch) if spec.uses_own_volumes else None,
+        streamed=_streamed(state, old, new, spec),
     )
     return replace(state, observed=observed, takeover=takeover)
 
 
+def _streamed(state: ClusterState, old: MembershipRecord, new: MembershipRecord, spec: RestoreSpec) -> int | None:
+    """Return the revision in the store that a volume has to reach; 0 if it is unknown, and None if there is none."""
+    if not spec.uses_own_volumes or spec.skip_store:
+        return None
+    known, backup = streamed_revision(state.observed, old.epoch), state.observed.cluster.spec.backup
+    if spec.or_newer is not None:
+        return (new.restore and new.restore.stored_revision) or None
+    is_forgotten = (old.recovered or not old.accepts_clients) and backup is not None and backup.continuous is not None
+    return 0 if known is None and is_forgotten else known
+
+
 def earlier_uids(state: ClusterState, spec: RestoreSpec) -> tuple[str, ...]:
-    """Return the UIDs of deleted EtcdClusters whose volumes are the source."""
-    claims = () if spec.source.volumes is None else source_claims(state, spec.source.volumes).values()
+    """Return the UIDs of deleted EtcdClusters whose volumes are the source, or else are replaced."""
+    claims = source_claims(state, spec.source.volumes or VolumeSource(spec.cluster_id)).values()
     uids = {claim.meta.labels.get(CLUSTER_UID, "").partition(".")[0] for claim in claims}
     return tuple(sorted(uids - {"", state.identity.uid}))
 

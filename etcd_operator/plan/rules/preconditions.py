@@ -10,7 +10,7 @@ from etcd_operator.plan.facts.copied_keys import lost_token_settings
 from etcd_operator.plan.facts.versions import unsafe_version_reason
 from etcd_operator.plan.model import Blocker, Plan
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER_UID, USER, is_replaced
+from etcd_operator.resources.ownership import USER, is_replaced
 
 if TYPE_CHECKING:
     from etcd_operator.observation import UnownedObject
@@ -53,8 +53,7 @@ def _earlier_volumes(state: ClusterState) -> Blocker | None:
     message = (
         f"an earlier cluster with this name has left data in {', '.join(sorted(each.name for each in kept))} "
         f"(created {since:%Y-%m-%d %H:%M} UTC), which may be newer than any backup. To continue with that data, see "
-        f"status.recovery. To keep the data but start without it, set bootstrap.replaces to [{', '.join(uids)}]. To "
-        f"delete the data permanently, run: kubectl delete pvc -l '{CLUSTER_UID} in ({','.join(uids)})'"
+        f"status.recovery. To keep the data but start without it, set bootstrap.replaces to [{', '.join(uids)}]"
     )
     return Blocker("start the cluster", BlockReason.EARLIER_VOLUMES, message)
 

@@ -13,7 +13,7 @@ from etcd_operator.plan.facts.restore import is_built_from
 from etcd_operator.plan.model import Patch, Plan, save
 from etcd_operator.plan.restore_pods import deletion, next_step
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, MARKED, TRUE, is_replaced
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, MARKED, TRUE, UNREAD, is_replaced
 from etcd_operator.resources.volume_pod import mark_pod, mark_pod_name
 
 if TYPE_CHECKING:
@@ -58,7 +58,7 @@ def retire_volumes(state: ClusterState) -> Plan | None:
     wanted = {mark_pod_name(claim.meta.name) for claim in unmarked}
     unneeded = (pod for name, pod in state.observed.volume_pods.items() if name not in wanted)
     steps = (
-        *(_release(claim) for claim in claims if not _is_released(claim)),
+        *(_release(state, claim) for claim in claims if not _is_released(claim)),
         *(step for claim in unmarked for step in _mark(state, claim)),
         *filter(None, (deletion(state, pod, f"Pod {pod.meta.name} is no longer needed") for pod in unneeded)),
     )
@@ -86,9 +86,11 @@ def _is_released(claim: Claim) -> bool:
     return is_replaced(claim.meta.labels.get(CLUSTER_UID, ""))
 
 
-def _release(claim: Claim) -> Patch:
+def _release(state: ClusterState, claim: Claim) -> Patch:
     labels = claim.meta.labels
     about = {"labels": {CLUSTER_UID: f"{labels.get(CLUSTER_UID)}.{labels[CLUSTER_ID]}"}, "ownerReferences": None}
+    if state.record.restore is not None and claim.meta.name in state.record.restore.unread:
+        about["annotations"] = {UNREAD: TRUE}
     return Patch(Kind.CLAIM, claim.meta, {"metadata": about}, f"keeping {claim.meta.name} of the replaced cluster")
 
 

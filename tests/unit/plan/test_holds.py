@@ -40,6 +40,7 @@ DIFFERS = recorded(CALM, hashes=replace(AGREED, tried_at=NOW, groups=((A, B), (C
 ROLLED_BACK = with_record(CALM, rollback=Rollback(9, C, 5, NOW, behind=(A, B)))
 DURING = {
     Emergency.ROLLBACK: ROLLED_BACK,
+    Emergency.COPIED: with_record(CALM, copied=True),
     Emergency.DATA_DIFFERS: DIFFERS,
     Emergency.DATA_IN_DOUBT: all_report(CALM, errors=("memberID:0 alarm:CORRUPT",)),
     Emergency.RESTORE_PREPARING: in_phase(CALM, "Preparing", PREPARED, paused=True),
@@ -68,6 +69,7 @@ ALL = {*STEPS} - {"repair a Service"}
 IN_DOUBT = {"restart", "stop traffic", "add", "remove", "compact", "delete claim"}
 HELD = {
     Emergency.ROLLBACK: ALL - {"stop traffic", "rotate"},
+    Emergency.COPIED: ALL - {"stop traffic", "rotate"},
     Emergency.DATA_DIFFERS: IN_DOUBT | {"back up", "prune"},
     Emergency.DATA_IN_DOUBT: IN_DOUBT,
     Emergency.RESTORE_PREPARING: {"rotate"},

@@ -94,7 +94,7 @@ def test_a_rollback_stops_the_stream_and_offers_it_as_a_source():
     seen = streaming(rolled_back, pod=None, report=None)
     recovery = status_of(seen, decide(seen))["recovery"]
     assert "revision: 900" in recovery["fromStream"]
-    assert "at least 10 revisions from before it" in recovery["plan"]
+    assert "at least 10 revisions, and any writes since the rollback" in recovery["plan"]
 
 
 @pytest.mark.parametrize(

@@ -188,7 +188,7 @@ def test_a_volume_that_may_be_older_than_a_backup_is_used_only_if_it_is_named(ba
 def kept(observed, uid="earlier", cluster_id=ID, members=(A, B), age=1):
     """Return `observed` with claims of another cluster."""
     for name in members:
-        claim = a_claim(name, node="node-1")
+        claim = replace(a_claim(name, node="node-1"), created=NOW - timedelta(days=age))
         claim = replace(claim, meta=replace(claim.meta, labels={CLUSTER_UID: uid, ID_LABEL: cluster_id}))
         observed = replace(observed, kept_claims={**observed.kept_claims, name: claim})
         observed = having(observed, UnownedObject("PersistentVolumeClaim", name, uid, NOW - timedelta(days=age)))
@@ -200,7 +200,8 @@ RECREATED = kept(an_observation(Stage.EMPTY))
 
 def test_only_the_newest_volumes_of_a_deleted_cluster_start_a_restore():
     assert phase_of(decide(asked(RECREATED, VOLUMES))) == "Preparing"
-    assert phase_of(decide(asked(RECREATED, BACKUP))) is None
+    assert phase_of(decide(asked(RECREATED, BACKUP))) == "Preparing"
+    assert phase_of(decide(asked(RECREATED, BACKUP, clusterID="b"))) is None
     assert phase_of(decide(asked(kept(RECREATED, cluster_id="b", members=(C,), age=0), VOLUMES))) is None
     assert phase_of(decide(asked(kept(an_observation(Stage.EMPTY), f"earlier.{ID}"), VOLUMES))) is None
 

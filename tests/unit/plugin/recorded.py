@@ -6,10 +6,13 @@ from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace
 
+from kubectl_etcd import backups, copies
 from kubectl_etcd import health as healths
 from kubectl_etcd.errors import ApiError, NotFoundError
+from kubectl_etcd.kube import attempt
 from kubectl_etcd.operator_state import OperatorState
 from kubectl_etcd.probe import Answer
+from kubectl_etcd.restore_sources import Wanted, source_for
 
 _STABLE = json.loads((Path(__file__).parents[2] / "releases" / "9c6c27b" / "clusters.json").read_text())["stable"]
 
@@ -48,7 +51,7 @@ def a_backup(name, at, revision=40, test="Passed", **status):
     fields |= {"clusterID": CLUSTER_ID, "clusterUID": UID, "revision": revision, "size": "2Gi"}
     return {
         "kind": "EtcdBackup",
-        "metadata": {"name": name, "creationTimestamp": time},
+        "metadata": {"name": name, "uid": name, "resourceVersion": "1", "creationTimestamp": time},
         "spec": {"clusterName": "orders"},
         "status": fields | {"restoreTest": {"result": test}} | status,
     }
@@ -79,3 +82,22 @@ class FakeKube:
             if each["metadata"]["name"] == name:
                 return each
         raise NotFoundError(f"no {name}")
+
+
+def copies_in(kube, health):
+    """Return what `restore` reads."""
+    return copies.read(kube, health, attempt(lambda: backups.read(kube, health.cluster)))
+
+
+def a_source(kube, health, source, **flags):
+    """Return the source for these flags of `restore`."""
+    return source_for(copies_in(kube, health), Wanted(source, **flags))
+
+
+def with_stream(cluster):
+    """Give the EtcdCluster a change stream, and return it."""
+    defaults = {"timeZone": "UTC", "suspend": False, "restoreTest": "Never", "beforeUpgrade": True, "timeout": "1h"}
+    cluster["spec"]["backup"] = (
+        defaults | {"resources": {}} | {"storeName": "prod", "continuous": {"interval": "5s", "window": "24h"}}
+    )
+    return cluster

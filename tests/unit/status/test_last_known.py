@@ -16,7 +16,14 @@ import pytest
 from etcd_operator.observation import Unknown
 from etcd_operator.resources.merge_patch import merge_patch
 from etcd_operator.runtime import lease
-from etcd_operator.status.last_known import HighestRevisions, KnownRevision, LastKnownState, of_all, of_member
+from etcd_operator.status.last_known import (
+    DELETED_KEPT,
+    HighestRevisions,
+    KnownRevision,
+    LastKnownState,
+    of_all,
+    of_member,
+)
 from etcd_operator.status.warnings import warnings
 from tests.builders import (
     CLUSTER_ID,
@@ -28,6 +35,7 @@ from tests.builders import (
     losing,
     not_responding,
     reporting,
+    with_record,
     with_status,
 )
 from tests.unit.status.write import status_of
@@ -240,15 +248,24 @@ def test_a_new_cluster_with_the_same_name_does_not_get_the_earlier_revisions() -
         assert memory.last[C] == KnownRevision(C, 1, moment("12:00:09"), CLUSTER_ID)
 
 
-def test_deleted_clusters_are_forgotten() -> None:
-    memory = state_after(BEFORE, of_another_cluster(BEFORE, "another"))
-    memory.ever.retain_only({IDENTITY.uid})
-    assert memory.ever.text(max_bytes=MAX_BYTES) == (lease_data(BEFORE), 0)
+def test_only_the_clusters_that_were_deleted_last_are_remembered() -> None:
+    deleted = (at(of_another_cluster(BEFORE, f"{number:03}"), number) for number in range(DELETED_KEPT + 1))
+    ever = state_after(BEFORE, *deleted).ever
+    ever.retain_only({IDENTITY.uid})
+    assert [uid for uid in ("000", "001", IDENTITY.uid) if ever.learn(uid, None)] == ["001", IDENTITY.uid]
+    assert ever.text(max_bytes=len(lease_data(BEFORE)))[0] == lease_data(BEFORE)
+
+
+@pytest.mark.parametrize(("changes", "revision"), [({}, 300), ({"recovered": False}, None), ({"cluster_id": 7}, None)])
+def test_a_recovered_cluster_has_to_reach_the_revision_of_its_earlier_uid(changes, revision) -> None:
+    recovered = with_record(of_another_cluster(BEFORE, "new"), replaces=(IDENTITY.uid,), recovered=True)
+    expected = state_after(BEFORE).expected(with_record(recovered, **changes).cluster)
+    assert (expected and expected.revision) == revision
 
 
 def test_a_cluster_that_was_forgotten_by_mistake_is_back_after_its_next_reconcile() -> None:
     memory = state_after(BEFORE)
-    memory.ever.retain_only(set())
+    memory.ever.forget(IDENTITY.uid)
     memory.learn(at(LOST, 60))
     assert memory.ever.text(max_bytes=MAX_BYTES) == (lease_data(BEFORE), 0)
 

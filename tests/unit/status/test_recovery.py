@@ -10,6 +10,7 @@ from etcd_operator.api.restore import RestoreSpec
 from etcd_operator.api.times import timestamp
 from etcd_operator.observation import Unknown
 from etcd_operator.record import Rollback
+from etcd_operator.recovery.loss import UNTIL_READ
 from etcd_operator.resources.kinds import Kind
 from tests.builders import (
     CLUSTER_ID,
@@ -60,14 +61,11 @@ def test_the_plan_has_each_member_and_each_way_out():
         f"{B}  node node-2 not ready",
         f"{C}  claim gone",
         "The highest revision seen is 8120.",
-        "1. Bring node-2 back. No data is lost.",
+        f"1. Bring node-2 back. Data loss: {UNTIL_READ.message}.",
+        "2. Restore from the volumes (status.recovery.fromVolumes). Data loss: possibly the most recent writes.",
         (
-            "2. Power off node-2, and restore from the volumes (status.recovery.fromVolumes). The most recent writes "
-            "are lost if they hadn't reached these volumes."
-        ),
-        (
-            "3. Restore the backup of 2026-11-22T12:00:00Z (status.recovery.fromBackup). All writes after revision "
-            "7310 are lost."
+            "3. Restore the backup of 2026-11-22T12:00:00Z (status.recovery.fromBackup). Data loss: writes after "
+            "2026-11-22T12:00:00Z, at least 810 revisions."
         ),
     ]
 
@@ -86,13 +84,13 @@ def test_the_manifests_name_this_cluster_and_never_claim_that_a_node_is_off():
 
 def test_no_volumes_are_offered_if_none_is_left():
     recovery = status_of(not_responding(losing(SERVING, A, B, C)))["recovery"]
-    assert (recovery.keys(), "No data is lost" in recovery["plan"]) == ({"plan"}, False)
+    assert (recovery.keys(), "bootstrap.replaces" in recovery["plan"]) == ({"plan", "dataLoss"}, True)
 
 
 def test_claims_that_are_being_deleted_with_their_pods_count_as_lost():
     observed = having(stopped(SERVING, B, C), a_claim(B, deleting=True), a_claim(C, deleting=True))
     plan = status_of(observed)["recovery"]["plan"]
-    assert (plan.count("claim being deleted"), "No data is lost" in plan) == (2, False)
+    assert (plan.count("claim being deleted"), "Bring" in plan) == (2, False)
 
 
 def test_there_is_no_plan_with_a_quorum_or_during_a_restore():
@@ -110,5 +108,5 @@ def test_after_an_accepted_rollback_the_backup_of_the_current_history_is_offered
 def test_a_damaged_volume_is_named_but_neither_counted_nor_chosen():
     recovery = status_of(with_state(without(without_quorum(), Kind.CLAIM, B), A, "Damaged"))["recovery"]
     assert "differs from the data of the trusted majority" in recovery["plan"]
-    assert "No data is lost" not in recovery["plan"]
+    assert "recommended" not in recovery
     assert f"# claimName: {A}" in recovery["fromVolumes"]

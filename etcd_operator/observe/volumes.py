@@ -1,0 +1,43 @@
+"""Finds out whether a volume can only be mounted on one node."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_operator.kube.errors import NotFound, Refused
+from etcd_operator.resources.kinds import Kind
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Mapping
+
+    from etcd_operator.kube.port import Json, Kube
+    from etcd_operator.observation import Claim
+
+
+async def with_locality(kube: Kube, claims: Mapping[str, Claim], wanted: Container[str]) -> dict[str, Claim]:
+    """Return the claims, with `node_local` for the `wanted` ones if the operator may read their PersistentVolumes."""
+    return {name: await _located(kube, claim) if name in wanted else claim for name, claim in claims.items()}
+
+
+async def _located(kube: Kube, claim: Claim) -> Claim:
+    if claim.volume_name is None:
+        return claim
+    try:
+        return replace(
+            claim, node_local=is_node_local(await kube.get(Kind.VOLUME, None, claim.volume_name), claim.node)
+        )
+    except (Refused, NotFound):
+        return claim
+
+
+def is_node_local(volume: Json, node: str | None) -> bool:
+    """Return whether a PersistentVolume's affinity names one host, or the `node` for which it was provisioned."""
+    terms = volume["spec"].get("nodeAffinity", {}).get("required", {}).get("nodeSelectorTerms", ())
+    if len(terms) != 1:
+        return False
+    rules = (*terms[0].get("matchExpressions", ()), *terms[0].get("matchFields", ()))
+    single = (each for each in rules if each["operator"] == "In" and len(each["values"]) == 1)
+    return any(
+        each["key"] in {"kubernetes.io/hostname", "metadata.name"} or each["values"] == [node] for each in single
+    )
