@@ -84,7 +84,8 @@ def earlier_backups(observed: Observation, backups: Sequence[Backup]) -> str:
     found = "; ".join((*map(_described, check.earlier), *([f"and {more} more"] if more > 0 else [])))
     message = (
         f"the store has backups of an earlier cluster with this name, so a restore without a path is refused: {found}. "
-        "To get that data back, apply an EtcdRestore with this path"
+        "To get that data back with an EtcdRestore, including any change stream, run `kubectl etcd restore "
+        f"{observed.cluster.meta.name}`"
     )
     uids = [each["uid"] for each in check.earlier]
     dismissed = [uid for uid in uids if settings is not None and uid in settings.dismissed_clusters]

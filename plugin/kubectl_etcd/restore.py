@@ -78,7 +78,7 @@ def _with_key(kube: Kube, cluster: Json, backup: Json) -> Json:
     namespace, name = namespace_of(cluster), backup.get("target", backup)["storeName"]
     listed = attempt(lambda: kube.list("etcdbackupstores", namespace))
     stores = {} if isinstance(listed, ApiError) else {name_of(each): each for each in listed}
-    store = stores.get(name) or attempt(lambda: kube.get("etcdbackupstores", namespace, name))
+    store = stores[name] if name in stores else attempt(lambda: kube.get("etcdbackupstores", namespace, name))
     if isinstance(store, NotFoundError):
         hint = nearest(name, stores)
         raise PluginError(f'there is no EtcdBackupStore "{name}" in namespace {namespace}.{hint}')
