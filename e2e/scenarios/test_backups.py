@@ -106,9 +106,7 @@ def test_a_backup_completes_even_if_its_pod_or_job_is_deleted(
 
 
 @pytest.mark.serial
-@pytest.mark.repeated(
-    "stage", tuple(BackupStage), few=(BackupStage.SCHEDULED, BackupStage.SAVING, BackupStage.CHECKING)
-)
+@pytest.mark.repeated("stage", tuple(BackupStage), few=(BackupStage.SAVING,))
 def test_a_backup_completes_even_if_the_operator_is_killed(
     orders: EtcdCluster, operator: Operator, stage: BackupStage
 ) -> None:

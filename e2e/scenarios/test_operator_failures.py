@@ -9,7 +9,7 @@ from e2e.support.waiting import eventually, throughout
 
 
 @pytest.mark.serial
-@pytest.mark.repeated("writes", range(1, 40, 2), few=(3, 17, 31))
+@pytest.mark.repeated("writes", range(1, 40, 2), few=(17,))
 def test_a_cluster_is_created_even_if_the_operator_is_killed_at_any_moment(
     orders: EtcdCluster, operator: Operator, writes: int
 ) -> None:

@@ -84,8 +84,8 @@ MOMENTS: tuple[Callable[[Upgrade], None], ...] = (
 
 
 @pytest.mark.serial
-@pytest.mark.repeated("moments", (tuple(range(len(MOMENTS))),), few=((2, 5, 7),))
-def test_an_upgrade_completes_even_if_the_operator_is_killed_repeatedly(
+@pytest.mark.repeated("moments", (tuple(range(len(MOMENTS))),), few=((5,),))
+def test_an_upgrade_completes_even_if_the_operator_is_killed(
     orders: EtcdCluster, operator: Operator, moments: tuple[int, ...]
 ) -> None:
     """The active operator is killed at each of these moments, given as indexes of MOMENTS."""

@@ -219,7 +219,7 @@ def test_a_restore_completes_even_if_its_pods_are_deleted(
 
 
 @pytest.mark.serial
-@pytest.mark.repeated("stages", THREE_TIMES, few=FEW)
+@pytest.mark.repeated("stages", THREE_TIMES, few=[(RestoreStage.JOINING,)])
 def test_a_restore_completes_even_if_the_operator_is_killed(
     orders: EtcdCluster, operator: Operator, stages: tuple[RestoreStage, ...]
 ) -> None:

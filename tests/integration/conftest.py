@@ -20,15 +20,23 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Register the marker `soak`."""
+    """Register the markers `soak` and `one_etcd`."""
+    config.addinivalue_line("markers", "one_etcd: runs with versions other than 3.6 only with --soak or --etcd")
     config.addinivalue_line("markers", "soak: runs only with --soak")
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave out tests marked `soak` without that option."""
-    left_out = [] if config.getoption("soak") else [item for item in items if item.get_closest_marker("soak")]
+    """Leave out the repetitions without `--soak`."""
+    left_out = [] if config.getoption("soak") else [item for item in items if _is_repetition(item)]
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
+
+
+def _is_repetition(item: pytest.Item) -> bool:
+    if item.get_closest_marker("soak"):
+        return True
+    has_other_version = any(marker.args[0] != "3.6" for marker in item.iter_markers("etcd"))
+    return has_other_version and bool(item.get_closest_marker("one_etcd")) and not item.config.getoption("etcd")
 
 
 @pytest.fixture(scope="session", autouse=True)

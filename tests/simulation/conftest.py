@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from typing import TYPE_CHECKING
 
 import pytest
@@ -20,7 +21,7 @@ TALLY = pytest.StashKey[Tally]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add `--disturb` and `--moments`."""
+    """Add `--disturb`, `--moments` and `--rotation`."""
     parser.addoption(
         "--disturb",
         choices=("all", "sample", "main"),
@@ -28,6 +29,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="which disturbances the scenarios outside MAIN get: all, a sample, or none",
     )
     parser.addoption("--moments", type=int, help="try each accident of test_every_moment.py at only so many moments")
+    today = int(time.time() // (24 * 60 * 60))
+    parser.addoption("--rotation", type=int, default=today, help="which sample to try; by default, another each day")
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -53,7 +56,8 @@ def loop() -> Iterator[asyncio.AbstractEventLoop]:
 def pool(request: pytest.FixtureRequest) -> Iterator[JobPool]:
     """The pool, which runs the jobs of all selected tests."""
     params = (item.callspec.params for item in request.session.items if hasattr(item, "callspec"))
-    pool = JobPool([param["job"] for param in params if "job" in param], request.config.getoption("moments"))
+    option = request.config.option
+    pool = JobPool([param["job"] for param in params if "job" in param], option.moments, option.rotation)
     yield pool
     pool.shutdown()
 
@@ -62,7 +66,12 @@ def pool(request: pytest.FixtureRequest) -> Iterator[JobPool]:
 def explored(pool: JobPool, request: pytest.FixtureRequest) -> Callable[[Job], None]:
     """Return a function that waits for the result of a job, and adds it to the count of the session."""
     tally = request.config.stash.setdefault(TALLY, Tally())
-    return lambda job: tally.add(pool.result(job))
+
+    def wait(job: Job) -> None:
+        tally.add(result := pool.result(job))
+        request.node.user_properties.append(("seconds", result.seconds))
+
+    return wait
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
@@ -74,3 +83,5 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
             f"{tally.scenarios} scenarios, {tally.perturbations} disturbed runs, {tally.ticks} ticks, "
             f"{len(tally.states)} distinct states"
         )
+        if config.option.disturb == "sample" or config.option.moments:
+            terminalreporter.line(f"To try the same sample again, use --rotation={config.option.rotation}")

@@ -62,6 +62,8 @@ class Tally:
     scenarios: int = 0
     perturbations: int = 0
     ticks: int = 0
+    seconds: float = 0
+    """The CPU time of one job."""
     states: set[str] = field(default_factory=set)
 
     def add(self, other: Tally) -> None:
@@ -74,18 +76,22 @@ class Tally:
 
 @dataclass(slots=True)
 class Explorer:
-    """Explores scenarios, and counts what it tries. `moments` limits at how many moments each accident happens."""
+    """Explores scenarios, and counts what it tries. `moments` limits at how many moments each accident happens.
+
+    `rotation` shifts which moments and disturbances a sample has.
+    """
 
     loop: asyncio.AbstractEventLoop
     tally: Tally = field(default_factory=Tally)
     moments: int | None = None
+    rotation: int = 0
 
     def explore(self, scenario: Scenario, *, every: int = 1) -> None:
         """Try all disturbances, or one of `every` so many. Raises Violated, with the log of the first failed run."""
         self.tally.scenarios += 1
         proven: set[str] = set()
         moments = self.follow(World.of(scenario, self.loop), proven)
-        for world in self._disturbed(moments, cycle(range(every))):
+        for world in self._disturbed(moments, cycle((place + self.rotation) % every for place in range(every))):
             self.tally.perturbations += 1
             self.follow(world, proven)
         self.tally.states |= proven
@@ -98,7 +104,7 @@ class Explorer:
         moments = self.follow(World.of(scenario, self.loop), proven)
         for number, accident in enumerate(accidents):
             possible = [moment for moment in moments if accident.when(moment.world)]
-            for moment in spread(possible, self.moments, offset=number):
+            for moment in spread(possible, self.moments, offset=number + self.rotation):
                 world = moment.world.copy()
                 world.apply_event(accident)
                 self.tally.perturbations += 1

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import os
+import time
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass, field
 from multiprocessing import get_context
@@ -42,16 +43,17 @@ class Job:
 
 @dataclass(slots=True)
 class JobPool:
-    """The processes, and the jobs that they run. `moments` is that of the Explorer."""
+    """The processes, and the jobs that they run. `moments` and `rotation` are those of the Explorer."""
 
     jobs: Iterable[Job]
     moments: int | None
+    rotation: int
     _pool: ProcessPoolExecutor = field(init=False)
     _results: dict[Job, Future[Tally]] = field(init=False)
 
     def __post_init__(self) -> None:
         self._pool = ProcessPoolExecutor(os.cpu_count(), mp_context=get_context("spawn"), initializer=prepare_process)
-        self._results = {job: self._pool.submit(_explored, job, self.moments) for job in self.jobs}
+        self._results = {job: self._pool.submit(_explored, job, self.moments, self.rotation) for job in self.jobs}
 
     def result(self, job: Job) -> Tally:
         """Wait for a job, and return what was tried. Raises Violated if something went wrong."""
@@ -62,16 +64,17 @@ class JobPool:
         self._pool.shutdown(cancel_futures=True)
 
 
-def _explored(job: Job, moments: int | None) -> Tally:
-    loop = asyncio.new_event_loop()
+def _explored(job: Job, moments: int | None, rotation: int) -> Tally:
+    loop, began = asyncio.new_event_loop(), time.process_time()
     # A job needs almost all of its objects until it ends. Collecting the others would take an eighth of the time.
     gc.disable()
     try:
-        explorer = Explorer(loop, moments=moments)
+        explorer = Explorer(loop, moments=moments, rotation=rotation)
         with cached():
             job.run(explorer)
     finally:
         gc.enable()
         gc.collect()
         loop.close()
+    explorer.tally.seconds = time.process_time() - began
     return explorer.tally

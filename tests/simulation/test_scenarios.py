@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from tests.simulation import scenarios, tls_modes
+from tests.simulation.explore import Explorer
 from tests.simulation.process_pool import Job
 
 BY_NAME = {scenario.name: scenario for scenario in scenarios.ALL}
@@ -33,14 +34,14 @@ class Undisturbed(Job):
 
 
 class Sampled(Job):
-    """A scenario with every seventh disturbance. A step has about fifteen, and most steps occur in many scenarios."""
+    """A scenario with every 23rd disturbance. A step has about fifteen, and most steps occur in many scenarios."""
 
     def __str__(self):
         return f"{self.name} (sampled)"
 
     def run(self, explorer):
         """Run the scenario. Raises Violated."""
-        explorer.explore(BY_NAME[self.name], every=7)
+        explorer.explore(BY_NAME[self.name], every=23)
 
 
 def pytest_generate_tests(metafunc):
@@ -54,6 +55,18 @@ def pytest_generate_tests(metafunc):
 
 def test_the_cluster_ends_as_expected_whatever_fails_during(explored, job):
     explored(job)
+
+
+def test_the_samples_of_consecutive_days_together_have_each_disturbance_once(loop, monkeypatch):
+    def disturbed(_explorer, _moments, skipped):
+        tried.extend(place for place in range(10) if not next(skipped))
+        return ()
+
+    tried = []
+    monkeypatch.setattr(Explorer, "_disturbed", disturbed)
+    for day in (100, 101, 102):
+        Explorer(loop, rotation=day).explore(BY_NAME["create 3"], every=3)
+    assert sorted(tried) == list(range(10))
 
 
 def test_the_names_of_scenarios_are_unique_and_include_the_main_ones():

@@ -10,6 +10,8 @@ from tests.integration.backup import streams
 from tests.integration.backup.streams import CLUSTER, head, now, pairs
 from tests.integration.backup.survivors import Member
 
+pytestmark = pytest.mark.one_etcd
+
 FAST = ("--heartbeat-interval=20", "--election-timeout=200")
 
 

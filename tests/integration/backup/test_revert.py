@@ -108,6 +108,7 @@ def test_a_mistake_is_found_reverted_and_undone_while_newer_writes_and_leases_st
         assert keys.read() == before | {b"/app/000005": b"after"}
 
 
+@pytest.mark.one_etcd
 @pytest.mark.parametrize("seed", range(4))
 def test_concurrent_writers_lose_nothing_and_no_key_outside_the_prefix_changes(each_version, seed):
     dice, url = random.Random(seed), each_version.endpoints[0]  # noqa: S311

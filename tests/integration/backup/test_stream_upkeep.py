@@ -18,6 +18,8 @@ from etcd_operator.agent_api.stream import Method, StreamTest
 from tests.integration.backup.streams import CLUSTER, Streamed, compact, streamed, write
 from tests.integration.backup.test_stream_exactness import History, hash_of
 
+pytestmark = pytest.mark.one_etcd
+
 STREAM = StreamPath(CLUSTER, "u1")
 
 

@@ -4,11 +4,15 @@ import asyncio
 import time
 from dataclasses import replace
 
+import pytest
+
 from etcd_operator.etcd.client import Endpoint
 from etcd_operator.etcd.errors import UnansweredError, UnreachableError, WrongClusterError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
 from tests.integration.etcd_servers import Lab, Server, failed, healthy, until
+
+pytestmark = pytest.mark.one_etcd
 
 WITHIN = 30.0
 NO_SERVER = Endpoint(member="unknown", address="127.0.0.1:1", tls=None)
