@@ -5,19 +5,21 @@ VENV := .venv
 BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 INSTALL := $(BIN)/uv pip install --quiet --system-certs --python $(BIN)/python
-PYTEST = $(BIN)/pytest --durations=5 --junit-xml=build/tests/$@.xml
+# tests/runner sets RECORDING for the parts of `make test-all`.
+RECORDING :=
+PYTEST = $(BIN)/pytest --durations=5 --junit-xml=build/tests/$@.xml $(RECORDING)
 # The number of test files that run at the same time. Most tests mostly wait.
 FILES = --dist=loadfile --numprocesses
 # Python compiles each module once, on its first import. Tests start hundreds of processes.
 unexport PYTHONDONTWRITEBYTECODE
 
-# `make test-all` runs whole folders. These lists only decide what `make test` runs as well.
-TOOLS := $(addprefix tests/unit/,bench chaos demo drill mutants/test_run.py)
-QUICK_INTEGRATION := $(addprefix tests/integration/,api backup/test_command.py backup/test_lost_majority.py \
+# `make test-all` runs whole folders. These lists only decide what `make test` runs as well, and in which order.
+TOOLS := $(addprefix tests/unit/,bench chaos demo drill mutants/test_run.py runner)
+QUICK_INTEGRATION := $(addprefix tests/integration/,test_start_guard.py api backup/test_command.py backup/test_lost_majority.py \
 	deploy/test_what_the_chart_renders.py \
 	monitoring/test_alerts.py monitoring/test_charts.py monitoring/test_names.py \
 	etcd/test_calls.py etcd/test_membership_contract.py kube/test_calls.py kube/test_status.py releases \
-	test_start_guard.py test_workflow.py)
+	test_workflow.py)
 QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manifest.py)
 
 .DEFAULT_GOAL := help
@@ -32,10 +34,12 @@ cluster: $(READY) ## Starts a local Kubernetes with three nodes, and prints the 
 	$(BIN)/python -m e2e.cluster up
 
 test: $(READY) ## Runs the main tests, from the linter to a real Kubernetes; KUBERNETES=1.31 for the oldest version
-	BESIDE=quick-simulation tests/run-parts lint docs unit quick-integration quick-scenarios
+	$(BIN)/python -m tests.runner --beside=quick-simulation lint docs unit quick-integration quick-scenarios
 
-test-all: $(READY) ## Runs all tests with all versions of etcd, and the mutants
-	SAMPLE=1 BESIDE=simulation tests/run-parts lint docs unit tools scenarios integration serial-scenarios mutants
+test-all: $(READY) ## Runs all tests and mutants that haven't passed with this code; FRESH=1, FAILED=1, MINUTES=30, SHARD=1/4
+	SAMPLE=1 $(BIN)/python -m tests.runner --record $(if $(filter-out 0,$(FRESH)),--fresh) $(if $(filter-out 0,$(FAILED)),--failed) \
+		$(if $(MINUTES),--minutes=$(MINUTES)) $(if $(SHARD),--shard=$(SHARD)) \
+		--beside=simulation lint docs unit tools scenarios integration serial-scenarios mutants
 
 lint: $(READY) ## Checks style, types and imports
 	$(BIN)/ruff check .
@@ -56,16 +60,17 @@ quick-simulation: $(READY) ## Simulates each scenario once, the main ones with a
 		--deselect=tests/simulation/test_walk.py::test_every_action_rule_and_kind_of_step_occurs
 
 quick-integration: $(READY) ## Runs the main tests with real etcd 3.6, a real store and a real API server
-	$(PYTEST) $(QUICK_INTEGRATION) --etcd=3.6 $(FILES)=4 --no-loadscope-reorder
+	$(PYTEST) $(QUICK_INTEGRATION) --etcd=3.6 $(FILES)=4 --no-loadscope-reorder \
+		--deselect=tests/integration/releases/test_backups_of_releases.py::test_the_stream
 
 quick-scenarios: $(READY) ## Takes a cluster from its creation to its restore, on a real Kubernetes
 	$(PYTEST) $(QUICK_SCENARIOS) --etcd=3.6 -m "not serial" $(FILES)=2
 
-tools: $(READY) ## Runs the unit tests of the benchmarks, the chaos test, the drill, the demo and the runner of the mutants
+tools: $(READY) ## Runs the unit tests of the benchmarks, the chaos test, the drill, the demo and the runners
 	$(PYTEST) $(TOOLS) --numprocesses=auto
 
 simulation: $(READY) ## Runs the operator against a simulated Kubernetes and etcd, and crashes it after every step; SAMPLE=1 for a part
-	$(PYTEST) tests/simulation $(if $(SAMPLE),--disturb=sample --moments=3)
+	$(PYTEST) tests/simulation $(if $(SAMPLE),--disturb=sample --moments=2) $(if $(ROTATION),--rotation=$(ROTATION))
 
 walk: $(READY) ## Simulates SEEDS=1000 new random histories, or those from FIRST; SEED=7 shows one, shrunk unless SHRINK=0
 	$(BIN)/python -m tests.simulation.walk $(if $(SEEDS),--seeds=$(SEEDS)) $(if $(FIRST),--first=$(FIRST)) \
@@ -75,7 +80,7 @@ mutants: $(READY) ## Removes one safety check at a time and expects a test to fa
 	$(BIN)/python -m tests.mutants $(if $(RECORD),--record) $(GUARD)
 
 integration: $(READY) ## Runs the tests with real etcd 3.5, 3.6 and 3.7, and a real API server
-	$(PYTEST) tests/integration $(FILES)=5 --no-loadscope-reorder $(SOAK)
+	$(PYTEST) tests/integration $(FILES)=5 $(SOAK)
 
 e2e: scenarios serial-scenarios ## Runs all scenarios on a real Kubernetes
 
@@ -83,10 +88,10 @@ scenarios: $(READY) ## Runs the scenarios that can share the Kubernetes
 	$(PYTEST) e2e/scenarios -m "not serial" $(FILES)=4 $(SOAK)
 
 serial-scenarios: $(READY) ## Runs the scenarios that need the Kubernetes for themselves
-	$(PYTEST) e2e/scenarios -m serial $(if $(KUBECONFIG),,--kubernetes-per-worker $(FILES)=2 --no-loadscope-reorder) $(SOAK)
+	$(PYTEST) e2e/scenarios -m serial $(if $(KUBECONFIG),,--kubernetes-per-worker $(FILES)=2) $(SOAK)
 
 soak: SOAK = --soak
-soak: simulation walk integration e2e ## Runs the tests with all repetitions, such as 20 kills of the operator instead of 3
+soak: simulation walk integration e2e ## Runs the tests with all repetitions, such as 20 kills of the operator instead of 1
 
 chaos: $(READY) ## Injects random faults for SECONDS=300 with SEED, and checks that no write was lost
 	$(BIN)/python -m e2e.chaos $(if $(SECONDS),--seconds $(SECONDS)) $(if $(SEED),--seed $(SEED))

@@ -1,4 +1,4 @@
-"""Selects a version of etcd, starts slow files first, and replaces the shared fixtures of a file after a failure."""
+"""Selects a version of etcd, saves failures early, and replaces the shared fixtures of a file after a failure."""
 
 from __future__ import annotations
 
@@ -14,43 +14,6 @@ if TYPE_CHECKING:
     from collections.abc import Generator
 
 FAILED = pytest.StashKey[bool]()
-
-SLOW_FILES = (
-    "tests/integration/test_operator_process.py",
-    "tests/integration/test_fleet.py",
-    "tests/integration/test_local_cluster.py",
-    "tests/integration/backup/test_stream_faults.py",
-    "tests/integration/backup/test_stream_exactness.py",
-    "tests/integration/backup/test_volumes.py",
-    "tests/integration/test_start_guard.py",
-    "tests/integration/test_installs.py",
-    "tests/integration/test_tls_modes.py",
-    "tests/integration/test_peers.py",
-    "e2e/scenarios/test_operator_upgrade.py",
-    "e2e/scenarios/test_chaos.py",
-    "e2e/scenarios/test_adoption.py",
-    "e2e/scenarios/test_plugin.py",
-    "e2e/scenarios/test_plugin_what_if.py",
-    "e2e/scenarios/test_cert_manager.py",
-    "e2e/scenarios/test_ca_rotation.py",
-    "e2e/scenarios/test_users.py",
-    "e2e/scenarios/test_restore.py",
-    "e2e/scenarios/test_restore_in_place.py",
-    "e2e/scenarios/test_clients_across_restores.py",
-    "e2e/scenarios/test_repair.py",
-    "e2e/scenarios/test_backups.py",
-    "e2e/scenarios/test_upgrade.py",
-    "e2e/scenarios/test_journey.py",
-    "e2e/scenarios/test_monitoring_soak.py",
-    "e2e/scenarios/test_monitoring.py",
-    "e2e/scenarios/test_operator_failures.py",
-    "e2e/scenarios/test_power_cut.py",
-    "e2e/scenarios/test_apiserver_down.py",
-    "e2e/scenarios/test_network_policy.py",
-    "e2e/scenarios/test_tutorial.py",
-    "e2e/scenarios/test_operator_killed_in_upgrade.py",
-)
-"""Files that take minutes, in the order in which they start. If one of them came last, the other workers would idle."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -74,13 +37,11 @@ def _etcd_versions(config: pytest.Config) -> tuple[str, ...]:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Apply `--etcd`, and move the slow files to the front. Workers keep this order with `--no-loadscope-reorder`."""
+    """Apply `--etcd`."""
     others = set(MINOR_VERSIONS) - set(_etcd_versions(config))
     left_out = [item for item in items if any(marker.args[0] in others for marker in item.iter_markers("etcd"))]
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
-    places = {file: place for place, file in enumerate(SLOW_FILES)}
-    items.sort(key=lambda item: places.get(item.nodeid.partition("::")[0], len(places)))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -93,7 +54,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
 
 
 def pytest_runtest_logreport(report: pytest.TestReport) -> None:
-    """Save a failure at once if tests/run-parts asks for it. pytest prints it only at the end, up to an hour later."""
+    """Save a failure at once if tests/runner asks for it. pytest prints it only at the end, up to an hour later."""
     if report.failed and (path := os.environ.get("FAILURES_LOG")) and "PYTEST_XDIST_WORKER" not in os.environ:
         with Path(path).open("a") as log:
             log.write(f"--- {report.nodeid} ---\n{report.longreprtext}\n\n")

@@ -1,4 +1,5 @@
-# Runs `make test`. For a tag such as v1.2.3, it then publishes the image, the chart, install.yaml and the wheels.
+# Runs `make test`. For a tag such as v1.2.3, it also runs `make test-all`, and then publishes the image, the chart,
+# install.yaml and the wheels.
 name: CI
 
 on:
@@ -37,9 +38,13 @@ jobs:
       # Only root can add the routes to the Pods of the local cluster.
       - run: sudo env "PATH=$PATH" "KUBERNETES=${{ matrix.kubernetes }}" make test
 
+  test-all:
+    if: github.ref_type == 'tag'
+    uses: ./.github/workflows/test-all.yaml
+
   publish:
     if: github.ref_type == 'tag'
-    needs: test
+    needs: [test, test-all]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:

@@ -22,7 +22,14 @@ def test_actionlint_accepts_the_workflows():
 
 def test_all_versions_of_kubernetes_are_tested_before_a_release():
     assert JOBS["test"]["strategy"]["matrix"]["kubernetes"] == list(versions.KUBERNETES)
-    assert JOBS["publish"]["needs"] == "test"
+    assert "test" in JOBS["publish"]["needs"]
+
+
+def test_a_release_needs_every_shard_of_all_tests():
+    assert "test-all" in JOBS["publish"]["needs"]
+    job = yaml.safe_load((ROOT / JOBS["test-all"]["uses"]).read_text())["jobs"]["shard"]
+    shards = job["strategy"]["matrix"]["shard"]
+    assert shards == [f"{number + 1}/{len(shards)}" for number in range(len(shards))]
 
 
 def test_a_tag_publishes_the_image_that_the_chart_installs(tmp_path):

@@ -3,6 +3,7 @@
 import os
 import re
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -20,8 +21,8 @@ bad:
 def run_parts(folder, *parts, beside=""):
     """Run targets of MAKEFILE. Return the finished process, and the result of each part in its table."""
     (folder / "Makefile").write_text(MAKEFILE)
-    environment = {"PATH": os.environ["PATH"], "BESIDE": beside}
-    command = [ROOT / "tests/run-parts", *parts]
+    environment = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT)}
+    command = [sys.executable, "-m", "tests.runner", *parts, *(f"--beside={each}" for each in beside.split())]
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
     return done, dict(re.findall(r"^ +\d+:\d\d +(\w+) +(passed|FAILED)", done.stdout, re.MULTILINE))
 

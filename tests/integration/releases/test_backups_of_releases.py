@@ -70,7 +70,7 @@ def test_a_streamer_computes_the_digests_of_a_release_and_so_continues_its_timel
     assert named <= {(each.number, digest(timeline.salt, each.events)) for each in revisions}
 
 
-def test_the_reports_about_streams_and_reverts_have_their_fields_and_undo_tokens_their_meaning(server, tmp_path):
+def test_the_stream_and_revert_reports_have_their_fields_and_undo_tokens_their_meaning(server, tmp_path):
     today = streams.make(Agent(ROOT, Location(server.bucket, "streamed", server.url), tmp_path))
     for then in (each.read("stream.json") for each in having("stream")):
         assert sorted(set(then["fields"]) - set(today["fields"])) == []
