@@ -2214,7 +2214,7 @@ spec:
                         index: {type: integer, format: int64, description: The Raft index of the last entry in the volume's WAL.}
                         sizeBytes: {type: integer, format: int64, description: The size of the data on the volume.}
                         majority: {type: boolean, description: Whether the operator compared the WALs of a majority of the voting members.}
-                    doubt: {type: string, enum: [Copied, RolledBack, Diverged], description: Why revisions don't show which writes the source has.}
+                    doubt: {type: string, enum: [Copied, RolledBack, Suspect, Diverged], description: Why revisions don't show which writes the source has.}
                     storedRevision: {type: integer, format: int64, description: The newest revision that volumes.orNewer has found in the store.}
                     unread:
                       description: PersistentVolumeClaims that the restore hasn't read, and which may have newer data.

@@ -28,6 +28,8 @@ class Doubt(StrEnum):
     """The volumes may be copies from any earlier time."""
     ROLLED_BACK = "RolledBack"
     """Members have run with old data, and may have reused revisions."""
+    SUSPECT = "Suspect"
+    """The copy is marked as damaged, or its members had different data."""
     DIVERGED = "Diverged"
     """The copy has writes that a user gave up by accepting a rollback."""
 

@@ -71,13 +71,18 @@ def _of_majority(history: History, copies: list[Copy]) -> Copy | None:
     best = max(read, key=_position, default=None)
     if best is None or best.is_older_than(max(history.highest, *(each.revision for each in read))):
         return None
-    return best if history.has_majority(read) or (not history.voters and _is_majority_by_log(best, read)) else None
+    by_log = _meets_every_quorum(best, read)
+    is_majority = history.has_majority(read) and by_log is not False if history.voters else by_log
+    return best if is_majority else None
 
 
-def _is_majority_by_log(best: Copy, read: list[Copy]) -> bool:
-    """Use the voters that the best WAL names. A later change of them would have needed one of that majority."""
+def _meets_every_quorum(best: Copy, read: list[Copy]) -> bool | None:
+    """Return whether the voters in the best WAL have no quorum without those that were read; None if it names none.
+
+    Each commit, and each later change of the voters, has then reached one of these WALs.
+    """
     voters = set(best.log.voters if best.log else ())
-    return bool(voters) and len(voters & {each.log.member_id for each in read if each.log}) >= quorum(len(voters))
+    return len(voters - {each.log.member_id for each in read if each.log}) < quorum(len(voters)) if voters else None
 
 
 def _position(copy: Copy) -> tuple[int, int, str]:

@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Cause, Unknown
-from etcd_operator.record import Doubt
+from etcd_operator.record import Doubt, Rollback
 from etcd_operator.recovery.copies import NO_ID, Copy, History, Medium
 from etcd_operator.resources.data_state import BY_HASH, DataState, Verdict, read_verdict
-from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
+from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, COPIED, is_replaced
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
-    from datetime import datetime
 
     from etcd_operator.observation import Backup, Claim, Cluster, KnownRevision, Pod
     from etcd_operator.record import MembershipRecord
@@ -49,15 +49,30 @@ def history_of(found: Evidence, cluster_id: str = "") -> History:
     cluster_id = cluster_id or own or earlier_cluster_id(found.claims.values(), seen) or NO_ID
     seen = seen if seen is not None and hex_id(seen.cluster_id or 0) == cluster_id else None
     highest = 0 if seen is None else seen.revision
+    if not found.serving or record.has_old_data:  # a quorum's answer may be older than the last backup
+        streamed = found.streamed if cluster_id == own else 0
+        highest = max(highest, streamed or 0, stored_revision(found, cluster_id))
     if cluster_id != own:
-        claims = (each for each in found.claims.values() if each.meta.labels.get(CLUSTER_ID) == cluster_id)
-        is_original = are_originals((each.created for each in claims), seen)
+        is_original = seen is not None and not has_copied_claims(found, cluster_id)
         return History(cluster_id, highest, doubt=None if is_original else Doubt.COPIED)
     rollback = record.rolled_back
     current = [found.revisions.get(name, 0) for name in record.all_members if name not in record.superseded]
-    highest = max([highest, *current]) if rollback is None else rollback.expected
+    highest = max([highest, *current]) if rollback is None else max(highest, rollback.expected)
     doubt = Doubt.ROLLED_BACK if rollback else Doubt.COPIED if record.copied else None
     return History(cluster_id, highest, record.voters, doubt)
+
+
+def stored_revision(found: Evidence, cluster_id: str) -> int:
+    """Return the highest revision that an EtcdBackup shows this history to have had."""
+    history = History(cluster_id)
+    return max((each.revision for each in _backups(found, history) if history.includes(each)), default=0)
+
+
+def has_copied_claims(found: Evidence, cluster_id: str) -> bool:
+    """Return whether a claim of this etcd cluster is marked as a copy, or is younger than its members' last answer."""
+    claims = [each for each in found.claims.values() if each.meta.labels.get(CLUSTER_ID) == cluster_id]
+    is_young = found.seen is not None and not are_originals((each.created for each in claims), found.seen)
+    return is_young or any(COPIED in each.meta.annotations for each in claims)
 
 
 def are_originals(created: Iterable[datetime | None], seen: KnownRevision | None) -> bool:
@@ -152,6 +167,7 @@ def _verdict(record: MembershipRecord, claim: Claim, pod: Pod | None) -> Verdict
 def _backups(found: Evidence, history: History) -> Iterator[Copy]:
     cluster, record = found.cluster, found.cluster.record
     backups = () if isinstance(found.backups, Unknown) else found.backups
+    rollback = accepted_rollback(found, history.cluster_id)
     # Each line of a check begins with the name or the path of a backup.
     lost = {line.partition(": ")[0] for each in backups if each.check for line in each.check.lost}
     given_up = {hex_id(each.cluster_id) for each in record.former_clusters}
@@ -160,9 +176,10 @@ def _backups(found: Evidence, history: History) -> Iterator[Copy]:
         is_first = uid == cluster.meta.uid and not record.former_clusters  # backups of 0.1.0 have no ID
         cluster_id = each.cluster_id or (history.cluster_id if is_first else "")
         if cluster_id == history.cluster_id:
-            replaced = is_before_rollback(record, each.revision, each.after_rollback)
-        else:
-            replaced = cluster_id in given_up or uid in _succeeded(cluster)
+            replaced = rollback is not None and _is_before(rollback, each.revision, each.after_rollback, each.created)
+        else:  # each restore raises the revision, and an export may be from before it
+            may_be_later = record.copied and each.revision > history.highest
+            replaced = cluster_id in given_up or (uid in _succeeded(cluster) and not may_be_later)
         is_lost = not lost.isdisjoint({each.meta.name, each.path})
         yield Copy(
             Medium.BACKUP,
@@ -179,11 +196,36 @@ def _backups(found: Evidence, history: History) -> Iterator[Copy]:
         )
 
 
-def is_before_rollback(record: MembershipRecord, revision: int, after_rollback: str) -> bool:
-    """Return whether a backup may have writes that a user has given up. Later writes reuse their revisions."""
-    if record.rollback is None or record.accepted_rollback in {"", after_rollback}:
+def accepted_rollback(found: Evidence, cluster_id: str) -> Rollback | None:
+    """Return the last accepted rollback: from the record, or as far as the Lease and the EtcdBackups show it."""
+    record, seen = found.cluster.record, found.seen
+    if record.accepted_rollback and hex_id(record.cluster_id or 0) == cluster_id:
+        return record.rollback
+    backups = () if isinstance(found.backups, Unknown) else found.backups
+    known = seen.after if seen is not None and hex_id(seen.cluster_id or 0) == cluster_id else ""
+    try:
+        since = datetime.fromisoformat(
+            max([known, *(it.after_rollback for it in backups if it.cluster_id == cluster_id)])
+        )
+    except ValueError:  # there was none
+        return None
+    earlier = (it.revision for it in backups if it.cluster_id == cluster_id and it.after_rollback != timestamp(since))
+    return Rollback(max(earlier, default=0), "a member", 0, since, accepted_at=since)
+
+
+def is_given_up(found: Evidence, path: str, revision: int, taken: str) -> bool:
+    """Return whether the backup at `path`, with its stream up to `revision`, may have writes that a user gave up."""
+    rollback = accepted_rollback(found, history_of(found).cluster_id)
+    backups = () if isinstance(found.backups, Unknown) else found.backups
+    after = next((each.after_rollback for each in backups if each.path == path), None)
+    return rollback is not None and _is_before(rollback, revision, after, datetime.fromisoformat(taken))
+
+
+def _is_before(rollback: Rollback, revision: int, after: str | None, taken: datetime) -> bool:
+    """`after` is None without an EtcdBackup. That of an earlier release lacks the field, so the time counts too."""
+    if after == timestamp(rollback.since) or revision <= rollback.found:
         return False
-    return record.rollback.found < revision <= record.rollback.expected
+    return taken <= (rollback.accepted_at or rollback.since) or (after is not None and revision <= rollback.expected)
 
 
 def predecessors(cluster: Cluster) -> set[str]:
@@ -214,7 +256,8 @@ def _in_store(found: Evidence, history: History, volumes: list[Copy], backups: l
     folder = Copy(Medium.BACKUP, "backups", history.cluster_id, store=_store(cluster), path=folder_of(cluster, uid))
     if settings.continuous is not None or found.streamed is not None:
         is_new = uid == cluster.meta.uid and found.streamed is None and not isinstance(found.backups, Unknown)
-        flaw = "it has no base backup" if is_new and not any(map(history.includes, backups)) else ""
+        has_base = any(history.includes(each) and each.store == folder.store for each in backups)
+        flaw = "it has no base backup" if is_new and not has_base else ""
         yield replace(folder, medium=Medium.STREAM, name="stream", revision=found.streamed or 0, uid=uid, flaw=flaw)
     elif isinstance(found.backups, Unknown) or record.copied or not record.accepts_clients:
         yield replace(folder, uid=uid)
@@ -231,10 +274,13 @@ def _in_store(found: Evidence, history: History, volumes: list[Copy], backups: l
 def _last_writer(found: Evidence, history: History, volumes: list[Copy], backups: list[Copy]) -> str:
     """Return the UID under which the history's newest backups are stored."""
     cluster, record = found.cluster, found.cluster.record
-    if not record.accepts_clients:
-        return next((each.uid for each in volumes if history.includes(each)), cluster.meta.uid)
-    has_written = found.streamed is not None or any(each.uid == cluster.meta.uid for each in backups)
-    return record.replaces[-1] if record.recovered and record.replaces and not has_written else cluster.meta.uid
+    if record.accepts_clients and not record.recovered:
+        return cluster.meta.uid
+    # A change stream needs a base backup under the same UID.
+    if newest := max(filter(history.includes, backups), key=lambda each: (each.revision, each.time), default=None):
+        return newest.uid
+    earlier = record.replaces[-1:] if record.recovered else (each.uid for each in volumes if history.includes(each))
+    return next(iter(earlier), cluster.meta.uid)
 
 
 def folder_of(cluster: Cluster, uid: str) -> str:

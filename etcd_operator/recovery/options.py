@@ -61,10 +61,6 @@ def assess(found: Evidence) -> Assessment:
     """Compare all copies, and return the recovery options."""
     history = history_of(found)
     copies = copies_of(found, history)
-    if history.doubt is Doubt.COPIED:  # any copy may show that the others are old
-        history = replace(
-            history, highest=max([history.highest, *(it.revision for it in copies if history.includes(it))])
-        )
     comparison, options = compare(history, copies), dict(_options(history, copies))
     is_recorded = found.cluster.record.accepts_clients and not found.cluster.record.copied
     is_ambiguous = not is_recorded and any(each.medium is Medium.VOLUME for each in comparison.diverged)

@@ -51,6 +51,9 @@ CREATED_FOR = f"{GROUP}/created-for"
 MARKED = f"{GROUP}/marked"
 """The annotation of a replaced cluster's claim on whose volume etcd can't start."""
 
+COPIED = f"{GROUP}/copied"
+"""The annotation of a claim that `kubectl etcd recover` has found to be possibly an old copy."""
+
 UNREAD = f"{GROUP}/unread"
 """The annotation of a claim that a recovery has passed over without reading it, so that it may have newer data."""
 

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_operator.observation import Unknown
 from etcd_operator.record import Replaced, Rollback
+from etcd_operator.recovery.inventory import accepted_rollback
 from etcd_operator.resources.data_state import DataState, read_verdict
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from datetime import datetime
 
     from etcd_operator.recovery.inventory import Evidence
 
@@ -32,14 +33,9 @@ def rollback(found: Evidence, cluster_id: str, members: Sequence[str], now: date
         old = max((newer | behind).values())
         expected, member = (seen.revision, seen.member) if seen and seen.revision > old else (old + 1, "a member")
         return Rollback(expected, member, old, now, tuple(behind), tuple(name for name in newer if name in members))
-    backups = [] if isinstance(found.backups, Unknown) else [it for it in found.backups if it.cluster_id == cluster_id]
-    accepted = max([seen.after if seen else "", *(each.after_rollback for each in backups)])
     held = tuple(name for name in marked(found, cluster_id, DataState.SUPERSEDED) if name in members)
-    if not accepted and not held:
-        return None
-    since = datetime.fromisoformat(accepted) if accepted else now
-    given_up = max((each.revision for each in backups if each.after_rollback != accepted or not accepted), default=0)
-    return Rollback(given_up, "a member", 0, since, held=held, accepted_at=since)
+    accepted = accepted_rollback(found, cluster_id)
+    return replace(accepted or Rollback(0, "a member", 0, now, accepted_at=now), held=held) if held else accepted
 
 
 def former_clusters(found: Evidence, cluster_id: str, version: str) -> tuple[Replaced, ...]:

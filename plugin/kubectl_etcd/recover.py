@@ -212,12 +212,14 @@ def _describe(situation: Situation, recovery: Recovery) -> None:
 
 def _apply(kube: Kube, health: Health, recovery: Recovery, request: Json | None) -> Json | None:
     """Return the EtcdRestore, if one is needed. It exists before the pause ends, so that no member starts first."""
-    restores = clusters.naming(kube, "etcdrestores", health.cluster) if request else []
+    restores = clusters.naming(kube, "etcdrestores", health.cluster)
     pending = (each for each in restores if each.get("status", {}).get("phase", "Pending") == "Pending")
-    rivals = [each for each in pending if request and each["spec"]["clusterID"] == request["spec"]["clusterID"]]
-    if other := next((it for it in rivals if request and not request["spec"].items() <= it["spec"].items()), None):
+    rivals = [each for each in pending if each["spec"]["clusterID"] == recovery.cluster_id]
+    if other := next((it for it in rivals if not request or not request["spec"].items() <= it["spec"].items()), None):
         command = clusters.typed(kube, health.cluster, "delete", "etcdrestore", name_of(other))
-        raise PluginError(f"EtcdRestore {name_of(other)} has another source, and would run first. Delete it: {command}")
+        raise PluginError(
+            f"EtcdRestore {name_of(other)} would replace the data with another source. Delete it: {command}"
+        )
     try:
         for stage in recovery.stages:
             for change in stage:

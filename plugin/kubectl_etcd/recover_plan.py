@@ -17,7 +17,7 @@ from etcd_operator.observe import parse
 from etcd_operator.record import PendingCleanup, Rollback, record_status
 from etcd_operator.record.tls import noted_stage, stage_of_pods, stage_status
 from etcd_operator.recovery.copies import NO_ID, Medium
-from etcd_operator.recovery.inventory import are_originals, earlier_cluster_id
+from etcd_operator.recovery.inventory import are_originals, earlier_cluster_id, has_copied_claims, stored_revision
 from etcd_operator.recovery.options import Way
 from etcd_operator.resources.data_state import DataState, state_in
 from etcd_operator.resources.merge_patch import merge_patch
@@ -25,6 +25,7 @@ from etcd_operator.resources.names import BOOTSTRAP_DISABLED
 from etcd_operator.resources.ownership import (
     CLUSTER_ID,
     CLUSTER_UID,
+    COPIED,
     CREATED_FOR,
     HELD,
     RECOVERING,
@@ -43,6 +44,7 @@ from kubectl_etcd.orphans import CLAIMS, Change
 from kubectl_etcd.restore_sources import source_for
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from datetime import datetime
 
     from etcd_operator.api.cluster import TLS
@@ -89,6 +91,7 @@ class Recovery(NamedTuple):
     source: Source | None
     loss: Loss
     resume: Change
+    cluster_id: str
 
 
 class ChoiceNeededError(PluginError):
@@ -163,10 +166,13 @@ def _current_claims(found: Evidence, cluster_id: str) -> set[str]:
 
 
 def _is_contradicted(objects: Objects, found: Evidence, members: Members, record: MembershipRecord) -> bool:
-    """Return whether the members lack a revision that the operator has seen, or the Secrets lack a member."""
+    """Return whether the claims are copies, the members lack a known revision, or the Secrets lack a member."""
+    if has_copied_claims(found, members.cluster_id):
+        return True
     if not members.serve:
         return members.cluster_id == NO_ID or not {*members.voters} <= objects.of_members("secrets").keys()
     seen = found.seen.revision if found.seen and found.seen.cluster_id == record.cluster_id else 0
+    seen = max(seen, stored_revision(found, members.cluster_id))
     return not record.rolled_back and max(found.revisions.values(), default=seen) < seen
 
 
@@ -224,10 +230,18 @@ def decide(situation: Situation, wanted: Wanted, users: list[Json]) -> Recovery:
     resume = {"metadata": {"annotations": {RECOVERING: None}}, "spec": {"paused": situation.memo["paused"]}}
     stages = [
         [Change("etcdclusters", cluster, pause), *orphans.wider_selectors(objects)],
-        [*marks, Change("etcdclusters/status", cluster, {"status": status})],
+        [*marks, *_copy_marks(objects, record), Change("etcdclusters/status", cluster, {"status": status})],
         list(orphans.new_owners(objects._replace(found=objects.found | {CLAIMS: claims}), users)),
     ]
-    return Recovery(stages, source, loss, Change("etcdclusters", cluster, resume))
+    return Recovery(stages, source, loss, Change("etcdclusters", cluster, resume), hex_id(record.cluster_id or 0))
+
+
+def _copy_marks(objects: Objects, record: MembershipRecord) -> Iterator[Change]:
+    """Save on the claims whether they may be copies, because the status may be lost again."""
+    for each in objects.claims:
+        is_marked = COPIED in each["metadata"].get("annotations", {})
+        if label(each, CLUSTER_ID) == hex_id(record.cluster_id or 0) and is_marked != record.copied:
+            yield Change(CLAIMS, each, {"metadata": {"annotations": {COPIED: TRUE if record.copied else None}}})
 
 
 def loss_of_keeping(situation: Situation) -> Loss | None:

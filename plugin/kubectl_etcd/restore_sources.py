@@ -173,7 +173,7 @@ def _newest(known: Copies, wanted: Wanted) -> Source:
     if known.assessment.is_ambiguous or known.denied:
         return _volumes(known, wanted)
     if (option := options.get(Way.NEWEST)) is None:
-        only = {Way.STREAM: _stream, Way.BACKUP: _backup}
+        only = {Way.VOLUMES: _volumes, Way.STREAM: _stream, Way.BACKUP: _backup}
         return next((only[way] for way in options if way in only), _volumes)(known, wanted)
     names = ", ".join(each.name for each in option.copies if each.medium is Medium.VOLUME)
     stored = "the change stream" if Way.STREAM in options else "the newest backup in the store"

@@ -18,6 +18,7 @@ ALL = (
         ("copied volumes are no majority", "if history.doubt is not None:", "if False:"),
         ("a quorum that is behind proves nothing", "if best.is_older_than(history.highest) ", "if False "),
         ("volumes that are behind are no majority", "max(history.highest, *", "max(0, *"),
+        ("a record with too few voters proves nothing", " and by_log is not False", ""),
         ("an election doesn't hide a higher revision", " if not each.is_older_than(highest)", ""),
         ("another history isn't ranked", "    usable = [each for each in usable if each in own]\n", ""),
         ("the store doesn't beat a longer WAL", " and volume.is_older_than(other.revision + 1)", ""),
@@ -42,7 +43,7 @@ ALL = (
         ("a volume on a lost node needs the user's word", "is_off(state, node, stopped)", "is_away(state, node)"),
         ("a network disk outlives its node", "if is_tied and ", "if "),
         ("a store that doesn't answer isn't empty", "error_reason == ErrorReason.NOT_FOUND:", "error_reason:"),
-        ("writes that were given up aren't newer", " or is_given_up(old, found.path, revision)", ""),
+        ("writes that were given up aren't newer", " or is_given_up(", " or False and is_given_up("),
     ),
     *mutations("plan/rollback.py", ("no member starts on a copied volume", "if state.record.copied:", "if False:")),
     *mutations(

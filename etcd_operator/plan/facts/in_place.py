@@ -11,7 +11,7 @@ from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.evidence import evidence
 from etcd_operator.plan.holds import Emergency, emergencies
-from etcd_operator.recovery.inventory import earlier_cluster_id, history_of, is_before_rollback
+from etcd_operator.recovery.inventory import earlier_cluster_id, history_of
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, is_replaced
 
 if TYPE_CHECKING:
@@ -67,7 +67,8 @@ def earlier_claims(observed: Observation) -> dict[str, Claim]:
 def source_claims(state: ClusterState, source: VolumeSource) -> dict[str, Claim]:
     """Return the claims that may have a WAL of the source cluster.
 
-    A joining member's claim may lack the label, also if it is kept after that member was given up.
+    A joining member's claim may lack the label, also if it is kept after that member was given up. A claim that
+    is restored from a disk snapshot may get its volume only when a Pod uses it.
     """
     record, claims = state.record, {**state.observed.kept_claims, **state.observed.claims}
     kept = (each.member for each in record.pending_cleanup if each.retain_volume and each.member in claims)
@@ -78,7 +79,7 @@ def source_claims(state: ClusterState, source: VolumeSource) -> dict[str, Claim]
     return {
         name: claim
         for name, claim in claims.items()
-        if claim.bound and (name in members or claim.meta.labels.get(CLUSTER_ID) == hex_id(source.cluster_id))
+        if (claim.bound and name in members) or claim.meta.labels.get(CLUSTER_ID) == hex_id(source.cluster_id)
     }
 
 
@@ -91,14 +92,6 @@ def last_revision(state: ClusterState) -> int:
         history_of(evidence(observed)).highest,
         0 if record.restore is None else record.restore.new_revision,
         *(status.revision for status in statuses if not isinstance(status, Unknown)),
-    )
-
-
-def is_given_up(state: ClusterState, path: str, revision: int) -> bool:
-    """Return whether the backup at `path`, with its stream to `revision`, may be from before an accepted rollback."""
-    backups = () if isinstance(state.observed.backups, Unknown) else state.observed.backups
-    return is_before_rollback(
-        state.record, revision, next((it.after_rollback for it in backups if it.path == path), "")
     )
 
 

@@ -317,19 +317,20 @@ def _in_place_problem(
     snapshot, backup = pod.reports.snapshot, state.observed.source_backup
     if settings.volumes is None or settings.volumes.claim_name is not None or snapshot is None:
         return None
-    way = f"To use the newest data, delete the EtcdRestore and run `kubectl etcd restore {state.identity.name}`"
+    way = f"To use the newer data, delete the EtcdRestore and run `kubectl etcd restore {state.identity.name}"
     if newer := _newer_stream(recorded, snapshot.revision, state.takeover.streamed):
-        return BlockReason.NO_USABLE_VOLUME, f"{newer}. {way}"
+        stored = "--to-latest" if state.spec.backup and state.spec.backup.continuous else "--from-backup"
+        return BlockReason.NO_USABLE_VOLUME, f"{newer}. {way} {stored if state.takeover.streamed else '--newest'}`"
     if isinstance(backup, Unknown):
         return (
             BlockReason.NO_USABLE_VOLUME,
-            f"a backup may be newer, but the EtcdBackups can't be read: {backup.reason}. {way}",
+            f"a backup may be newer, but the EtcdBackups can't be read: {backup.reason}. {way} --newest`",
         )
     if backup is not None and snapshot.revision < backup.revision:
         message = (
             f"{recorded.path} has revision {snapshot.revision}, but the backup {backup.path} has {backup.revision}"
         )
-        return BlockReason.NO_USABLE_VOLUME, f"{message}. {way}"
+        return BlockReason.NO_USABLE_VOLUME, f"{message}. {way} --from-backup {backup.meta.name}`"
     return None
 
 

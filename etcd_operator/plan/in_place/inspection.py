@@ -9,13 +9,15 @@ from etcd_operator.agent_api.errors import ErrorReason
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.plan.facts.data_state import verdicts
-from etcd_operator.plan.facts.in_place import is_away, is_given_up, is_off, patch_command, source_claims
+from etcd_operator.plan.facts.evidence import evidence
+from etcd_operator.plan.facts.in_place import is_away, is_off, patch_command, source_claims
 from etcd_operator.plan.facts.minimum_revision import minimum_revision
 from etcd_operator.plan.facts.restore import is_built_from, is_current, restore_blockers, wanted_pod
 from etcd_operator.plan.model import Blocker
 from etcd_operator.plan.restore_pods import next_step
 from etcd_operator.recovery.compare import NEVER_CHOSEN
 from etcd_operator.recovery.copies import Copy, Medium
+from etcd_operator.recovery.inventory import is_given_up
 from etcd_operator.resources.data_state import DataState, Verdict
 from etcd_operator.resources.volume_pod import inspect_pod
 
@@ -153,7 +155,7 @@ def store_blockers(old: ClusterState, new: ClusterState, request: RestoreRequest
 
 def _stored(old: ClusterState, request: RestoreRequest, found: FoundBackup) -> Copy:
     revision, own = found.revision if found.target is None else found.target.revision, hex_id(request.spec.cluster_id)
-    if found.problem or is_given_up(old, found.path, revision):
+    if found.problem or is_given_up(evidence(old.observed), found.path, revision, found.created_at):
         return Copy(Medium.BACKUP, found.path, own, flaw=found.problem or "a rollback has discarded its writes")
     # Another ID in the same folder is of an earlier or a later restore. Each restore raises the revision.
     if any(hex_id(each.cluster_id) == found.cluster_id for each in old.record.former_clusters):

@@ -9,7 +9,7 @@ from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.plan.backup_verdicts import with_backup_verdict
 from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.evidence import evidence
-from etcd_operator.plan.facts.in_place import is_given_up, patch_command
+from etcd_operator.plan.facts.in_place import patch_command
 from etcd_operator.plan.facts.restore import restore_blockers
 from etcd_operator.plan.in_place.volumes import select_volume
 from etcd_operator.plan.model import Blocker, Create, Delete, Plan
@@ -18,6 +18,7 @@ from etcd_operator.plan.rules.restore import record_restored, restart_restore, r
 from etcd_operator.plan.rules.versions import set_version
 from etcd_operator.record import Doubt, PendingCleanup
 from etcd_operator.recovery.copies import Medium
+from etcd_operator.recovery.inventory import is_given_up
 from etcd_operator.recovery.options import assess
 from etcd_operator.resources.claim import member_claim
 from etcd_operator.resources.data_state import DataState
@@ -58,7 +59,8 @@ def _select_backup(old: ClusterState, new: ClusterState) -> Plan | None:
     found = assess(evidence(old.observed))
     unexamined = (each for each in found.comparison.unexamined if each.medium is Medium.VOLUME)
     unread = tuple(each.name for each in unexamined if each.state is not DataState.OUTDATED)
-    doubt = Doubt.DIVERGED if is_given_up(old, restore.path, restore.revision) else found.history.doubt
+    has_diverged = is_given_up(evidence(old.observed), restore.path, restore.revision, restore.created_at)
+    doubt = Doubt.DIVERGED if has_diverged else found.history.doubt
     return replace(plan, record=replace(plan.record, restore=replace(restore, unread=unread, doubt=doubt)))
 
 

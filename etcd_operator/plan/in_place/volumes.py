@@ -56,8 +56,8 @@ def select_volume(old: ClusterState, new: ClusterState, request: RestoreRequest,
         return replace(waiting, blocked=tuple(store_blockers(old, new, request)))
     unread = () if found.majority else tuple(each.name for each in survey.copies if each not in read)
     doubt = Doubt.DIVERGED if best.state is DataState.SUPERSEDED else history.doubt
-    if best.state in {DataState.OUTDATED, DataState.REMOVED}:
-        doubt = doubt or Doubt.COPIED
+    if best.state is not None:
+        doubt = doubt or (Doubt.SUSPECT if best.state in ONLY_IF_NAMED else Doubt.COPIED)
     return replace(plan, record=replace(plan.record, restore=replace(plan.record.restore, unread=unread, doubt=doubt)))
 
 

@@ -6,6 +6,7 @@ from datetime import timedelta
 import pytest
 
 from etcd_operator.agent_api.reports import FoundBackup, RestoreReports
+from etcd_operator.api.times import timestamp
 from etcd_operator.observation import KnownRevision
 from etcd_operator.observe.volumes import is_node_local
 from etcd_operator.record import Replaced, RestorePhase, Rollback
@@ -16,6 +17,7 @@ from tests.builders import CLUSTER_ID, IDENTITY, NOW, a_node, having, with_recor
 from tests.unit.plan.decide import block_reasons, decide, steps_of, with_state
 from tests.unit.plan.in_place import CHOSEN, ID, SERVING, A, B, C, a_new_claim, failed, log, ran, restored
 from tests.unit.plan.test_volumes_as_source import FENCED, RECREATED, inspected, kept, source_of
+from tests.unit.status.test_recovery import a_good_backup
 from tests.unit.status.write import status_of
 
 NEWEST = {"volumes": {"clusterID": ID, "orNewer": {"storeName": "prod", "path": "shop/orders/uid"}}}
@@ -27,7 +29,11 @@ def wal(member=A, unapplied=0):
 
 
 def stored(revision, cluster_id=ID):
-    return RestoreReports(found=FoundBackup("shop/orders/uid/b", size=1, revision=revision, cluster_id=cluster_id))
+    return RestoreReports(
+        found=FoundBackup(
+            "shop/orders/uid/b", created_at=timestamp(NOW), size=1, revision=revision, cluster_id=cluster_id
+        )
+    )
 
 
 def selected(observed):
@@ -111,7 +117,7 @@ def test_a_majority_does_not_wait_for_the_store():
 def test_the_store_is_not_preferred_for_writes_that_a_user_has_given_up():
     accepted = with_record(FENCED, rollback=Rollback(900, C, 500, NOW, accepted_at=NOW))
     replaced = with_record(FENCED, former_clusters=(Replaced(7, "u", "3.6.18", 1),))
-    assert source_of(ran(last_volume(accepted), FIND, stored(800))) == (A, False)
+    assert source_of(ran(last_volume(accepted), FIND, stored(901))) == (A, False)
     assert source_of(ran(last_volume(replaced), FIND, stored(800, "7"))) == (A, False)
 
 
@@ -143,3 +149,17 @@ def test_no_member_starts_on_volumes_that_may_be_copies():
 
 def test_a_lost_member_list_does_not_change_what_the_claims_say():
     assert decide(with_record(with_state(FENCED, C, "MayBeNewer", 500), voters=())).steps == ()
+
+
+def test_a_majority_that_is_older_than_a_backup_proves_nothing():
+    observed = replace(without(FENCED, Kind.CLAIM, C), backups=(a_good_backup("b", 700),))
+    assert selected(ran(inspected(observed, NEWEST, reports={A: wal(), B: wal(B)}), FIND, stored(700))).revision == 700
+
+
+def test_a_claim_that_gets_its_volume_only_with_a_pod_is_read():
+    assert f"create Pod {C}" in steps_of(decide(inspected(having(FENCED, replace(FENCED.claims[C], bound=False)))))
+
+
+def test_a_recreated_cluster_is_not_offered_the_backup_that_a_rollback_has_discarded():
+    backups = a_good_backup("discarded", 900), a_good_backup("current", 50, after_rollback=timestamp(NOW))
+    assert "/current" in status_of(replace(RECREATED, earlier_backups=backups))["recovery"]["fromBackup"]

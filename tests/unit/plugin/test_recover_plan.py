@@ -76,6 +76,7 @@ def record_of(recovery):
     [
         pytest.param(Namespace(uid=UID, imported=False), "None", id="a lost status"),
         pytest.param(Namespace(imported=False, stream=True), "None", id="orphans"),
+        pytest.param(Namespace(uid=UID), "Unknown", id="copied claims under the same UID"),
         pytest.param(Namespace(), "Unknown", id="an export"),
         pytest.param(Namespace(imported=False, seen=None), "Unknown", id="another Kubernetes"),
         pytest.param(Namespace(seen=SEEN | {"revision": 60}), "Known", id="an older export"),
@@ -92,7 +93,7 @@ def test_members_that_are_the_best_copy_keep_running_with_their_true_loss(namesp
     [
         pytest.param(Namespace(stream=True), [], id="a stream"),
         pytest.param(Namespace().with_claim("later"), [], id="another claim"),
-        pytest.param(Namespace(), [a_backup("later", "11:00", 60)], id="a newer backup"),
+        pytest.param(Namespace(imported=False), [a_backup("later", "11:00", 60)], id="a newer backup"),
         pytest.param(Namespace(seen=SEEN | {"clusterID": "b"}), [], id="a later restore"),
     ],
 )
@@ -138,7 +139,23 @@ def test_a_rollback_survives_a_lost_status():
 
 
 def test_an_accepted_rollback_a_doubt_and_a_restore_survive_a_lost_status():
-    namespace = Namespace(uid=UID, seen=SEEN | {"afterRollback": SEEN["at"]}).marked("Unverified", FIRST)
+    namespace = Namespace(uid=UID, imported=False, seen=SEEN | {"afterRollback": SEEN["at"]}).marked(
+        "Unverified", FIRST
+    )
     record = record_of(namespace.with_claim("old", **{ID_LABEL: "a", CLUSTER_UID: f"{UID}.a"}).recover())
     assert (record.accepted_rollback, record.maintenance.hashes.unchecked) == (SEEN["at"], (FIRST,))
     assert [each.cluster_id for each in record.former_clusters] == [0xA]
+
+
+def test_copies_stay_copies_if_the_status_is_lost_again():
+    again = Namespace(uid=UID, seen=None)
+    for mark in Namespace(seen=None).recover("volumes").stages[1][:-1]:
+        again.claims[mark.target["metadata"]["name"]] = apply_merge_patch(mark.target, mark.patch)
+    assert again.recover().loss.certainty == "Unknown"
+
+
+def test_the_store_is_read_where_the_newest_backup_is_whatever_an_exported_status_says():
+    namespace = Namespace(stream=True)
+    namespace.cluster["status"] |= {"clusterID": CLUSTER_ID, "backup": {"continuous": {"last": {"epoch": CLUSTER_ID}}}}
+    for backups, uid in (([], UID), ([a_backup("later", "11:00", 90, clusterUID="later")], "later")):
+        assert namespace.recover("newest", backups=backups).source.spec["volumes"]["orNewer"]["path"].endswith(uid)

@@ -257,3 +257,8 @@ def test_the_backups_of_an_unrelated_cluster_are_listed_as_another_history():
 def test_a_backup_from_before_a_new_uid_stays_reachable():
     kube = FakeKube(etcdbackups=[a_backup("earlier", "02:00", clusterUID="old")])
     assert a_source(kube, a_health(), "backup", before="1h").loss.min_revisions == 10
+
+
+def test_the_newest_data_is_the_volume_if_that_is_known_to_be_ahead_of_the_backups():
+    kube = FakeKube(persistentvolumeclaims=objects()["PersistentVolumeClaim"][:1], etcdbackups=BACKUPS)
+    assert a_source(kube, a_health(**LOST_QUORUM), "newest").suffix == "from-volumes"

@@ -55,6 +55,7 @@ def test_a_proven_majority_loses_nothing_and_waits_for_nothing(history, copies):
         pytest.param(RECORDED, [members(99)], id="a quorum that is behind"),
         pytest.param(RECORDED, [volume("a", 99), volume("b", 99)], id="volumes that are behind"),
         pytest.param(RECORDED, [volume("a", voters=("a",))], id="a volume from when it was alone"),
+        pytest.param(replace(RECORDED, voters=("a",)), [volume("a")], id="a record that lacks voters"),
         pytest.param(DELETED, [volume("a")], id="a minority"),
         pytest.param(DELETED, [volume("a"), volume("learner")], id="a learner"),
         pytest.param(DELETED, [volume("a"), volume("b", state="Outdated")], id="a marked volume"),
