@@ -99,6 +99,22 @@ def test_a_new_cluster_starts_with_the_latest_write_and_warns_of_the_running_sou
     copy.delete()
 
 
+def test_the_plugin_restores_a_moment_from_before_the_cluster_was_recreated(orders):
+    again = EtcdCluster(orders.kube, orders.namespace, "again")
+    spec = {"replicas": 1, "backup": BACKUP, "storage": {"whenDeleted": "Delete"}}
+    has_uploaded(streams(again.apply(**spec).becomes_healthy()), _put(again, "good"))
+    moment = datetime.now(UTC).isoformat()
+    has_uploaded(again, _put(again, "the mistake"))
+    again.delete()
+    again.becomes_gone()
+    streams(again.apply(**spec, bootstrap={"restore": {"storeName": "prod", **KEY}}).becomes_healthy())
+    assert _get(again) == "the mistake"
+    flags = (f"--to-time={moment}", "--identity-secret=backup-key", "--yes")
+    Plugin(orders.kube.kubeconfig, orders.namespace).run("restore", "again", *flags)
+    assert _get(again.becomes_healthy()) == "good"
+    again.delete()
+
+
 def test_a_write_after_the_last_backup_survives_the_loss_of_all_volumes(orders):
     revision = _put(orders, "the last write")
     has_uploaded(orders, revision)
