@@ -92,10 +92,16 @@ def _pod(kube: Kube, health: Health, spec: RevertSpec) -> tuple[Json, list[str]]
     cluster, member = parse.cluster(health.cluster), next(iter((health.pods or {}).values()), None)
     if member is None:
         raise PluginError(health.unasked if health.pods is None else f"no member of {health.name} runs")
+    if not cluster.record.voters:
+        raise PluginError(f"the status of {health.name} names no members. Run `kubectl etcd why {health.name}`")
     if "operatorImage" not in health.status:
         raise PluginError(f"the operator of {health.name} is older than this plugin, and can't revert: upgrade it")
     policy = next(
-        (each["imagePullPolicy"] for each in member["spec"]["initContainers"] if each["name"] == START_CHECK_CONTAINER),
+        (
+            each["imagePullPolicy"]
+            for each in member["spec"].get("initContainers", ())
+            if each["name"] == START_CHECK_CONTAINER
+        ),
         "IfNotPresent",
     )
     secrets = tuple(each["name"] for each in member["spec"].get("imagePullSecrets", ()))

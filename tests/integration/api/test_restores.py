@@ -17,6 +17,7 @@ REFERENCE = (ROOT / "docs" / "reference" / "etcdrestore.md").read_text()
 EXAMPLE = yaml.safe_load(REFERENCE.split("```yaml")[1].split("```")[0])["spec"]
 ID = EXAMPLE["clusterID"]
 VOLUMES = {"backup": None, "volumes": {"clusterID": ID}}
+NEWEST = {"clusterID": ID, "orNewer": {"storeName": "prod", "path": "shop/orders/uid"}}
 
 
 @pytest.fixture(scope="module")
@@ -56,6 +57,10 @@ def test_a_restore_gets_its_defaults_and_can_be_selected_by_its_cluster(server, 
         ({"volumes": {"clusterID": ID}}, "set exactly one source"),
         ({"backup": {"storeName": "prod"}}, "spec.backup.path: Required value"),
         ({"backup": {"storeName": "prod", "path": "s3://backups/shop"}}, "use the status.path of an EtcdBackup"),
+        ({"backup": None, "volumes": NEWEST | {"claimName": "orders-aaaaa"}}, "remove claimName"),
+        ({"backup": None, "volumes": NEWEST | {"clusterID": "7"}}, "use the same clusterID twice"),
+        ({"backup": None, "volumes": NEWEST | {"orNewer": {"storeName": "prod", "path": "a/b"}}}, "NAMESPACE/NAME/UID"),
+        ({"skipStore": True}, "only apply to a restore from volumes"),
     ],
 )
 def test_an_invalid_restore_is_rejected_with_an_explanation(server, changes, message):
@@ -76,8 +81,16 @@ def test_an_invalid_restore_is_rejected_with_an_explanation(server, changes, mes
     ids=str,
 )
 def test_the_cluster_and_the_source_cannot_change(server, change):
-    with pytest.raises(RefusedError, match="only paused, stopFirst and stoppedNodes can change"):
+    with pytest.raises(
+        RefusedError, match="only paused, stopFirst, stoppedNodes, skipVolumes and skipStore can change"
+    ):
         patch(server, create(server), change)
+
+
+def test_a_restore_can_continue_without_a_copy(server):
+    restore = patch(server, create(server, backup=None, volumes=NEWEST), {"skipVolumes": ["a"], "skipStore": True})
+    spec = RestoreSpec.parse(restore["spec"])
+    assert (spec.or_newer.path, spec.skip_volumes, spec.skip_store) == ("shop/orders/uid", ("a",), True)
 
 
 def test_the_fields_that_steer_a_restore_can_change(server):

@@ -110,6 +110,8 @@ def test_a_single_member_is_inspected_and_restored(site):
         "databaseBytes": (member.data / "member/snap/db").stat().st_size,
         "storageVersion": status.storageVersion,
         "removed": False,
+        "unapplied": 0,
+        "voters": [f"{status.header.member_id:x}"],
     }
     saved, restored = site.recover(member)
     assert (saved["revision"], saved["alarms"], saved["authentication"]) == (status.header.revision, [], False)
@@ -160,6 +162,18 @@ def test_entries_that_a_new_leader_has_overwritten_are_not_applied(site):
     site.close()
     assert log_of(old).last.number < 100
     assert site.recover(old)[1].values() == {**written, "after": b"1"}
+
+
+def test_the_voters_are_those_at_the_end_of_the_log_or_unknown(site):
+    (voter,) = site.cluster(1)
+    join_as_learner(site, voter).kill()
+    voter.process.terminate()
+    voter.process.wait()
+    report = agent("inspect", voter.data).document
+    assert report["voters"] == [report["memberID"]]
+    append_entries(voter, [{"type": 1, "data": wal_pb2.ConfChange(member_id=7).SerializeToString()}])
+    later = agent("inspect", voter.data).document
+    assert (later["voters"], later["unapplied"]) == ([], report["unapplied"] + 1)
 
 
 def test_a_learner_is_the_last_copy_and_the_replay_may_be_restarted(site):
