@@ -49,9 +49,10 @@ class User:
         began, previous, output = time.monotonic(), None, ""
         while time.monotonic() - began < DEADLINE:
             time.sleep(PAUSE)
+            is_over = self._is_over()  # first, so that `why` reads a status that is at least as new
             output = self._terminal.run(f"kubectl etcd why {NAME}")
             advice = reading.advice(output)
-            if advice is None and self._is_over():
+            if advice is None and is_over:
                 return None
             if advice and advice == previous:
                 if self._plan.request is Request.TO_LATEST and not self.stated:
