@@ -4,6 +4,7 @@ import re
 from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum
+from typing import Any
 
 _OPTION = re.compile(r"^ *\$ (kubectl .*)\n((?: +[^$\s].*\n)*)", re.MULTILINE)
 _LOSS = re.compile(r"Data loss:? +(.*?)\.?$", re.MULTILINE)
@@ -13,9 +14,9 @@ _ACCEPT = re.compile(r"continue from revision (\d+): (kubectl .*accept-rollback=
 class Certainty(Enum):
     """Whether writes are said to be lost."""
 
-    NONE = "none"
-    KNOWN = "known"
-    UNKNOWN = "unknown"
+    NONE = "None"
+    KNOWN = "Known"
+    UNKNOWN = "Unknown"
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +56,18 @@ def loss(text: str) -> Loss:
 def losses(output: str) -> tuple[Loss, ...]:
     """Return all statements about data loss, in the order of the output."""
     return tuple(map(loss, _LOSS.findall(output)))
+
+
+def loss_in_status(field: dict[str, Any]) -> Loss:
+    """Return the meaning of an EtcdRestore's `status.dataLoss`."""
+    numbers = field.get("afterRevision", 0), None, field.get("minRevisions", 0)
+    return Loss(field["message"], Certainty(field["certainty"]), *numbers)
+
+
+def created_restore(output: str) -> str | None:
+    """Return the name of the EtcdRestore that a command has created."""
+    found = re.search(r"etcdrestore\S*/(\S+) created", output)
+    return found[1] if found else None
 
 
 def advice(output: str) -> str | None:

@@ -10,6 +10,7 @@ from e2e.drill.reading import Loss, Option
 from e2e.drill.site import NAME, Site
 from e2e.drill.staging import Stage
 from e2e.drill.terminal import StuckError, Terminal
+from e2e.support.kube import Kind
 from e2e.support.polling import DEADLINE, NOT_YET
 
 PAUSE = 10.0
@@ -84,6 +85,11 @@ class User:
     def _follow(self, option: Option) -> None:
         output = self._terminal.run(option.command, self._help_restore)
         self.stated += (*option.losses, *reading.losses(output))
+        if name := reading.created_restore(output):
+            status = self._site.kube.get(Kind.RESTORE, self._site.namespace, name)["status"]
+            if "dataLoss" in status:  # it can promise more than its message does
+                self._site.note(f"status.dataLoss: {status['dataLoss']}")
+                self.stated.append(reading.loss_in_status(status["dataLoss"]))
 
     def _help_restore(self, output: str, quiet_for: float) -> None:
         """Let a waiting restore continue without copies that are gone for good. The user waits for all others."""

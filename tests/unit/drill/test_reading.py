@@ -24,6 +24,12 @@ def test_the_preview_and_the_result_are_both_read(text, certainty):
     assert [(each.text, each.certainty) for each in reading.losses(output)] == [(text, certainty)] * 2
 
 
+def test_the_status_of_the_restore_is_read_with_its_numbers():
+    assert reading.created_restore("etcdrestore.etcd-operator.dev/orders-1 created\n") == "orders-1"
+    found = reading.loss_in_status({"certainty": "Known", "message": "some", "afterRevision": 7, "minRevisions": 2})
+    assert (found.certainty, found.after_revision, found.min_revisions) == (Certainty.KNOWN, 7, 2)
+
+
 def test_commands_that_only_show_something_are_no_advice():
     looks = "DataLost: empty\n  $ kubectl get etcdrestore x\n  $ kubectl etcd runbook DataLost\n"
     assert reading.advice(looks) is None
