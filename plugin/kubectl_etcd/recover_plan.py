@@ -112,7 +112,8 @@ def examine(objects: Objects, quorum: Members | None, backups: list[Json] | ApiE
     found = replace(found, seen=copies.known_revision(memo["seen"]))
     if quorum is not None:
         found = replace(found, serving=quorum.cluster_id, revisions=quorum.revisions or {})
-    created = (parse.created(it) for kind in ("secrets", "pods", CLAIMS) for it in objects.of_members(kind).values())
+    # Pods don't count, because the operator also recreates them while no member responds.
+    created = (parse.created(it) for kind in ("secrets", CLAIMS) for it in objects.of_members(kind).values())
     copied = found.cluster.record.copied or bool(objects.old and not are_originals(created, found.seen))
     cluster_id = _cluster_id(objects, found, copied=copied)
     members = quorum if quorum and quorum.cluster_id == cluster_id else _without_quorum(objects, found, cluster_id)

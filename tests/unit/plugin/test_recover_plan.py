@@ -47,6 +47,7 @@ class Namespace:
             }
         data = {INITIAL_CLUSTER: base64.b64encode(BOOTSTRAP_DISABLED.encode()).decode()}
         self.secrets = [{"metadata": deepcopy(each["metadata"]), "data": data} for each in self.claims.values()]
+        self.pods = []
 
     def with_claim(self, name, **labels):
         """Add a claim that the Secrets don't know."""
@@ -63,7 +64,7 @@ class Namespace:
 
     def recover(self, source=None, quorum=QUORUM, backups=()):
         """Return the decision."""
-        kube = FakeKube(secrets=self.secrets, persistentvolumeclaims=list(self.claims.values()))
+        kube = FakeKube(secrets=self.secrets, pods=self.pods, persistentvolumeclaims=list(self.claims.values()))
         return decide(examine(orphans.read(kube, self.cluster), quorum, list(backups), NOW), Wanted(source), [])
 
 
@@ -108,6 +109,14 @@ def test_the_stream_of_the_earlier_uid_is_restored_on_request(quorum):
     recovery = Namespace(stream=True).recover("stream", quorum)
     assert recovery.source.spec["backup"]["target"]["path"].endswith(f"/orders/{UID}")
     assert record_of(recovery).copied
+
+
+def test_pods_that_the_operator_recreated_during_an_outage_are_no_sign_of_copies():
+    namespace = Namespace(imported=False)
+    namespace.pods = objects()["Pod"]
+    for pod in namespace.pods:
+        pod["metadata"] |= {"creationTimestamp": "2026-12-26T11:30:00Z", "ownerReferences": []}
+    assert namespace.recover().loss.certainty == "None"
 
 
 def test_the_stream_is_refused_if_the_members_have_everything():
