@@ -1,10 +1,11 @@
-"""Reports what a user has asked for, and has to wait for the end of an emergency. It changes no step."""
+"""Reports the requests that have to wait for the end of an emergency or of hibernation. It changes no step."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.cluster import TLSStage
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.plan.facts import defragmentation
 from etcd_operator.plan.facts.adoption import is_cancelled
@@ -24,8 +25,13 @@ if TYPE_CHECKING:
 def with_waiting_requests(state: ClusterState, plan: Plan) -> Plan:
     """Return `plan` with a blocker for each request that an emergency holds up."""
     cluster = state.observed.cluster
-    if cluster.spec.paused or cluster.meta.deleting or not cluster.spec.replicas:
+    if cluster.spec.paused or cluster.meta.deleting:
         return plan
+    if not cluster.spec.replicas:
+        asked = ", ".join(_after_hibernation(state)) if plan.action in {Action.HIBERNATE, Action.HIBERNATED} else ""
+        return (
+            replace(plan, message=f"{plan.message}. Waiting until the members start again: {asked}") if asked else plan
+        )
     if next(emergencies(state), None) is None or is_cancelled(state):
         return plan
     waiting = tuple(
@@ -38,6 +44,21 @@ def with_waiting_requests(state: ClusterState, plan: Plan) -> Plan:
     if waiting and plan.action is Action.STABLE:
         plan = replace(plan, action=Action.BLOCKED, message=waiting[0].message)
     return replace(plan, blocked=(*plan.blocked, *waiting))
+
+
+def _after_hibernation(state: ClusterState) -> Iterator[str]:
+    """Yield the requests that need running members. They aren't blockers, because the user wants the hibernation."""
+    record, spec = state.record, state.observed.cluster.spec
+    if requested_rotations(state) or any(ca.rotation for ca in state.cas.intact.values()):
+        yield "the CA rotation"
+    if replace(spec.tls_stage, since=None) != TLSStage.of(spec.requested_tls):
+        yield "the change of the TLS modes"
+    if record.target_version not in {None, spec.version}:
+        yield f"the change to version {spec.version}"
+    if member := requested_member(state):
+        yield f"the replacement of {member}"
+    if record.maintenance.running is not None or defragmentation.request(state):
+        yield "the defragmentation"
 
 
 def _of_cas(state: ClusterState) -> Iterator[tuple[str, tuple[Operation, ...]]]:
