@@ -200,7 +200,8 @@ def _degraded(observed: Observation, plan: Plan, state: Health) -> _Finding:
 def degraded_reason(observed: Observation, plan: Plan, state: Health) -> tuple[Reason, str] | None:
     """Return what is wrong with a cluster that has a quorum; None if nothing is."""
     # A member that has just been promoted counts. One that has just been given up doesn't.
-    joining = {*observed.cluster.record.joining} - {*plan.record.voters}
+    record = observed.cluster.record
+    joining = {*record.joining, *(each.member for each in record.pending_cleanup)} - {*plan.record.voters}
     asked = observed.cluster.spec.replicas
     unhealthy = [
         name for name, _ in members(observed) if name not in joining and member_phase(observed, name)[0] != "Healthy"
