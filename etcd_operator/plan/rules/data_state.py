@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.cluster import WhenScaled
 from etcd_operator.api.conditions import Action
 from etcd_operator.plan.facts.data_state import may_have_data, verdicts
 from etcd_operator.plan.facts.hashes import PROOF_LASTS
@@ -13,6 +14,7 @@ from etcd_operator.plan.holds import Operation, hold
 from etcd_operator.plan.model import Delete, Patch, Plan, save
 from etcd_operator.resources.data_state import read_verdict, verdict_annotations
 from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import CLUSTER_ID
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,7 +26,7 @@ def keep_claims(state: ClusterState) -> Plan | None:
     """Record that the claims of removed members stay: in an emergency, if they are held, or if their proof is old.
 
     An emergency may end with the wrong data, so they aren't deleted afterwards either. They also stay if the claims of
-    all voters are being deleted, although those may still answer.
+    all voters are being deleted, although those may still answer, or if `whenScaled` has become Retain since.
     """
     record, hashes = state.record, state.record.maintenance.hashes
     doomed = [each.member for each in record.pending_cleanup if not each.retain_volume]
@@ -33,6 +35,9 @@ def keep_claims(state: ClusterState) -> Plan | None:
     kept = [
         name for name in doomed if name in record.held or ((is_held or name in expired) and may_have_data(state, name))
     ]
+    if state.spec.storage.when_scaled is WhenScaled.RETAIN:
+        used = {name for name, claim in state.observed.claims.items() if CLUSTER_ID in claim.meta.labels}
+        kept += [name for name in doomed if name in used and name not in kept]
     if not kept:
         return None
     cleanup = tuple(
