@@ -102,6 +102,8 @@ def _of_cas(state: ClusterState) -> Iterator[Blocker]:
 
 
 def _after_expiry(state: ClusterState, name: str) -> str:
+    if state.takeover.keeps_cas or state.record.in_place is not None:
+        return "No CA can be replaced during a restore. Delete the EtcdRestore, and apply it again once the CA is valid"
     if name not in cas_of(state.identity, state.spec.tls).values():
         return "No member uses this CA yet. To continue, renew or rotate the CA"
     if state.spec.bootstrap.adopt is not None:  # the CRD rejects replicas: 0

@@ -31,7 +31,8 @@ def recovered(cluster: Json, pods: Sequence[TLS], voters: int, others: Sequence[
         raise PluginError(
             "the spec has bootstrap.adopt and no quorum responds, so old members may still vote. Start them again. If "
             "the adoption was complete, delete the EtcdCluster with --cascade=orphan, which keeps its volumes. Create "
-            "it again without bootstrap.adopt and tls.peer, and repeat this command"
+            "it again without bootstrap.adopt and tls.peer, and repeat this command. If only the old members serve, "
+            "delete the EtcdCluster, its Pods, Secrets and Services, and run `kubectl etcd adopt SOURCE --clean-up`"
         )
     if voters >= len(others) and spec["bootstrap"]["adopt"].get("stage") != "Finish":
         raise PluginError(
