@@ -256,3 +256,44 @@ FAULTS = (
         "the running application rejects",
     ),
 )
+
+IN_THE_WALK = (
+    (
+        Mutation(
+            "recovery/loss.py",
+            "a backup is said to lose nothing",
+            "    loss = _within(history, copy, majority=majority)",
+            "    loss = NOTHING",
+        ),
+        (("backup",), ("write", 3), ("restore", "backup")),
+        "D4",
+    ),
+    (
+        Mutation(
+            "recovery/loss.py",
+            "a lost revision is said to be kept",
+            "copy.revision, missing)",
+            "copy.revision + 1, missing)",
+        ),
+        (("backup",), ("write", 3), ("wait", 1), ("restore", "backup")),
+        "D4",
+    ),
+    (
+        Mutation(
+            "status/recovery.py",
+            "earlier volumes have no recovery options",
+            "BlockReason.EARLIER_VOLUMES not in reasons",
+            "True",
+        ),
+        (("delete cluster", "background"), ("settle",)),
+        "S9",
+    ),
+    (
+        Mutation(
+            "plan/holds.py", "an expired CA waits for a TLS change", " and not state.cas.due(state.observed.at)", ""
+        ),
+        (("tls", "plain peers"), ("wait", 4), ("expire", "all")),
+        "L3",
+    ),
+)
+"""Bugs that the rules of the random walk must detect, each with a history and the rule that it breaks."""

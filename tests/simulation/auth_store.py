@@ -73,6 +73,11 @@ def store_in(log):
     return _loaded(next((put.value for put in reversed(log.puts) if put.key == KEY), None))
 
 
+def store_among(keys):
+    """Return the users that a backup with these keys and values has."""
+    return _loaded(dict(keys).get(KEY))
+
+
 @lru_cache(maxsize=1024)
 def _loaded(value):
     return Store() if value is None else pickle.loads(value)  # noqa: S301 - this process has written it

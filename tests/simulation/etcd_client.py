@@ -31,7 +31,8 @@ _WRONG_PASSWORD = "authentication failed, invalid user ID or password"  # noqa: 
 class SimEtcdClient:
     """`EtcdClient` over the simulated etcd. The fate of the reconcile decides whether its reads are out of date.
 
-    Members in `unreached` don't answer this client, even if they answer others.
+    Members in `unreached` don't answer this client, even if they answer others. `reported` is the highest revision
+    that a member's status has shown to it, by cluster ID.
     """
 
     def __init__(self, etcd: Etcd, wire: Connection, *, unreached: AbstractSet[str] = frozenset()) -> None:
@@ -40,6 +41,7 @@ class SimEtcdClient:
         self._unreached = unreached
         self._observing = True
         self._applied: dict[str, int] = {}
+        self.reported: dict[int, int] = {}
 
     def finish_observing(self) -> None:
         """Answer from the current state from now on: the operator has observed, and acts now."""
@@ -58,6 +60,8 @@ class SimEtcdClient:
         term, length = data.log.up_to_date
         if at.member in view.woken and leader is not None and leader.pod != process.pod:
             leader, term = process, term - 1
+        revision = self._applied.get(at.member, data.log.revision)
+        self.reported[data.cluster_id] = max(revision, self.reported.get(data.cluster_id, 0))
         return Status(
             cluster_id=data.cluster_id,
             member_id=data.member_id,
@@ -65,7 +69,7 @@ class SimEtcdClient:
             raft_term=term,
             raft_index=length,
             raft_applied_index=length,
-            revision=self._applied.get(at.member, data.log.revision),
+            revision=revision,
             version=view.source.version if process.is_old else process.version,
             db_size=view.database(process).size,
             db_size_in_use=view.database(process).in_use,

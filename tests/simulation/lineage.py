@@ -11,7 +11,7 @@ from etcd_operator.observe.parse import SELECTED_NODE
 from etcd_operator.resources.kinds import Kind
 from tests.simulation.databases import Database
 from tests.simulation.nodes import Power
-from tests.simulation.restore_pods import readable
+from tests.simulation.restore_pods import LATEST_PATH, readable
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -93,12 +93,12 @@ def followed(world: World) -> Lineage:
 def _completed(world: World, lineage: Lineage) -> Lineage:
     earlier = {**lineage.earlier, lineage.cluster_id: owed(world)} if lineage.cluster_id else lineage.earlier
     spec = lineage.asked[lineage.running]
-    if spec.source.target is not None:
-        inherited = frozenset(world.nodes.store.moment.keys)
+    if (target := spec.source.target) is not None:
+        inherited = frozenset(world.nodes.store.moment.until(revision=target.revision, time=target.time))
     elif spec.source.volumes is None:
         inherited = frozenset(world.nodes.store.latest or ())
     else:
-        inherited = earlier[hex_id(spec.source.volumes.cluster_id)] & _surviving(world, spec)
+        inherited = earlier[hex_id(spec.source.volumes.cluster_id)] & (_surviving(world, spec) | _stored(world, spec))
     return replace(
         lineage,
         inherited=inherited,
@@ -107,6 +107,18 @@ def _completed(world: World, lineage: Lineage) -> Lineage:
         completed=(*lineage.completed, lineage.running),
         attempts=tuple(name for name in lineage.attempts if name not in world.record.all_members),
     )
+
+
+def _stored(world: World, spec: RestoreSpec) -> Writes:
+    """Return the writes in the store, if the restore has to compare it with the volumes."""
+    store, source = world.nodes.store, spec.or_newer
+    if source is None or spec.skip_store:
+        return frozenset()
+    if store.moment is not None and source.path != LATEST_PATH:
+        is_own = store.moment.cluster_id == hex_id(spec.cluster_id)
+        return frozenset(store.moment.until(revision=source.target and source.target.revision) if is_own else ())
+    is_found = source.path in {LATEST_PATH, store.latest_in} and source.target is None
+    return frozenset(store.latest if is_found and store.latest_of == hex_id(spec.cluster_id) else ())
 
 
 def _surviving(world: World, spec: RestoreSpec) -> Writes:
@@ -119,7 +131,7 @@ def _surviving(world: World, spec: RestoreSpec) -> Writes:
         about = claim["metadata"]
         data = readable(world.etcd, about["uid"])
         wanted = source.claim_name in (None, about["name"])
-        given_up = about["annotations"].get(SELECTED_NODE) in spec.stopped_nodes
+        given_up = about["annotations"].get(SELECTED_NODE) in spec.stopped_nodes or about["name"] in spec.skip_volumes
         given_up = given_up or (not source.claim_name and world.etcd.databases.get(about["uid"], Database()).flaw)
         if data is not None and data.cluster_id == source.cluster_id and wanted and not given_up:
             found |= writes_in(data)

@@ -6,6 +6,7 @@ import base64
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_operator import pki
 from etcd_operator.resources import secret as keys
 from etcd_operator.resources.kinds import Kind
 from tests.simulation.auth_store import store_in
@@ -17,6 +18,7 @@ from tests.simulation.scenario import NAME, NAMESPACE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
+    from datetime import datetime
 
     from tests.simulation.process import Process
     from tests.simulation.world import World
@@ -43,9 +45,30 @@ def encoded(data: Mapping[str, bytes]) -> dict[str, str]:
     return {key: base64.b64encode(value).decode() for key, value in data.items()}
 
 
-def nobody_is_locked_out(world: World) -> None:
-    """Require that every new connection would work, also if etcd restarted now with the files that it has mounted."""
+def runs_expired(world: World, one: Process, by: datetime) -> bool:
+    """Return whether one of the process's certificates, or a whole bundle that it trusts, had expired by then."""
+    bundles = {keys.PEER_CA: one.peer_trust, keys.CLIENT_CA: one.client_trust}
+    return _has_expired(world.etcd.files[one.pod], by) or _has_expired(bundles, by)
+
+
+def _has_expired(files: Mapping[str, bytes | None], by: datetime) -> bool:
+    return any(
+        (max if key.endswith(keys.CA_BUNDLE) else min)(map(pki.expires_at, pki.certificates(text))) <= by
+        for key, text in files.items()
+        if text and key.endswith(".crt")
+    )
+
+
+def nobody_is_locked_out(world: World, *, neglected_until: datetime | None = None) -> None:
+    """Require that every new connection would work, also if etcd restarted now with the files that it has mounted.
+
+    The operator couldn't renew what had expired by `neglected_until`.
+    """
     running, clients = [one for one in world.etcd.processes.values() if not one.is_old], dict(_clients(world))
+    _nobody_gets_in(world, running)
+    if neglected_until is not None:
+        running = [one for one in running if not runs_expired(world, one, neglected_until)]
+        clients = {who: data for who, data in clients.items() if not _has_expired(data, neglected_until)}
     for one in running:
         for other in running:
             _may_dial(world, one, other)
@@ -58,7 +81,6 @@ def nobody_is_locked_out(world: World) -> None:
             shown = files[keys.GATEWAY_CERTIFICATE if _has_gateway_flag(world, one.member) else keys.SERVER_CERTIFICATE]
             works = accepted(shown, trust=one.client_trust, now=world.server.now)
             require(world, works, f"{one.member} rejects its gateway")
-    _nobody_gets_in(world, running)
 
 
 def _may_dial(world: World, one: Process, other: Process) -> None:

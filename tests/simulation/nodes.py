@@ -85,9 +85,9 @@ class Nodes:
         )
 
     def add(self, name: str, **how: int) -> None:
-        """Add a node."""
+        """Add a node. Its name up to the first dot decides its zone."""
         self.power[name] = Power.ON
-        self.server.create(Kind.NODE, "", node(name, zone=ZONES[name], **how))
+        self.server.create(Kind.NODE, "", node(name, zone=ZONES[name.partition(".")[0]], **how))
 
     def replace_all(self, *names: str, room: int) -> None:
         """Replace all nodes by these, each with room for this number of Pods. Nothing may have run yet."""

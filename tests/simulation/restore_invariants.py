@@ -16,27 +16,30 @@ I9 in invariants.py shows that a cancellation, an undo and a restore from volume
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
+from etcd_operator import pki
 from etcd_operator.api.certificates import ROTATE_CA
+from etcd_operator.api.cluster import ClientTLS
 from etcd_operator.api.restore import InPlacePhase
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.observe import parse
 from etcd_operator.record import read_record
+from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.kinds import Kind
-from etcd_operator.resources.ownership import SERVING
+from etcd_operator.resources.ownership import CLUSTER_UID, SERVING
 from etcd_operator.resources.volume_pod import MARK
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import is_ready, require, succeeds
 from tests.simulation.kube_client import Call, Verb
-from tests.simulation.kubernetes import merged
+from tests.simulation.kubernetes import merged, secret_data
 from tests.simulation.lineage import writes_in
 from tests.simulation.restore_pods import restores
 from tests.simulation.scenario import NAME, NAMESPACE
 
 if TYPE_CHECKING:
     from etcd_operator.kube.port import Json
+    from etcd_operator.observation.certificates import Authority
     from tests.simulation.changes import Change
     from tests.simulation.raft import DataDirectory
     from tests.simulation.world import World
@@ -55,7 +58,8 @@ def check_call(world: World, call: Call | Change, *, late: bool) -> None:
         _keeps_the_newest_write(world, call)
         return
     rewrites = call.verb is not Verb.CREATE and (call.kind, call.name) in _OF_APPLICATIONS
-    require(world, not rewrites or _has_another_cause(world, call), f"R4: rewrites what applications depend on: {call}")
+    is_needless = rewrites and not _has_another_cause(world, call, is_outdated=late or bool(world.stale_kinds))
+    require(world, not is_needless, f"R4: rewrites what applications depend on: {call}")
     match call.verb, call.kind:
         case Verb.DELETE, Kind.CLAIM:
             _keeps_volumes(world, call)
@@ -72,25 +76,45 @@ def check_call(world: World, call: Call | Change, *, late: bool) -> None:
             pass
 
 
-def _has_another_cause(world: World, call: Call) -> bool:
+def _has_another_cause(world: World, call: Call, *, is_outdated: bool) -> bool:
     """Return whether an object of applications changes because of a user's request or its age, and not of a restore."""
-    if call.kind is Kind.SERVICE and call.verb is Verb.PATCH:  # spec.service is applied
-        return "type" in call.body.get("spec", {}) and "selector" not in call.body["spec"]
+    if call.kind is Kind.SERVICE and call.verb is Verb.PATCH:  # spec.service is applied, or `recover` has widened it
+        is_wide = CLUSTER_UID not in world.server.get(call.kind, call.namespace, call.name)["spec"]["selector"]
+        return is_wide or ("type" in call.body.get("spec", {}) and "selector" not in call.body["spec"])
     if call.kind is not Kind.SECRET or world.cluster is None:
         return False
     if call.name.endswith("-ca") and world.record.is_fenced and _replaces_key(world, call):
         return False
-    tls = world.cluster["spec"]["tls"]
-    has_own = bool({"clientCASecretName", "serverSecretName"} & tls.keys())
-    requested = ROTATE_CA in world.cluster["metadata"].get("annotations", {}) or has_own
-    in_rotation = "rotation" in world.status.get("certificates", {})
-    created = datetime.fromisoformat(
-        world.server.get(call.kind, call.namespace, call.name)["metadata"]["creationTimestamp"]
-    )
-    changed = world.cluster["metadata"]["generation"] > 1 and world.record.in_place is None
-    stage = parse.cluster(world.cluster).spec.tls_stage
-    changes_modes = call.name.endswith("-client") and stage.is_changing
-    return requested or in_rotation or changed or changes_modes or world.server.now - created > timedelta(days=7)
+    if is_outdated and world.cluster["metadata"]["generation"] > 1:  # the request may have been taken back since
+        return True
+    data = secret_data(world.server, NAMESPACE, call.name)
+    if "tls.crt" in data and pki.renew_at(pki.certificates(data["tls.crt"])[0]) <= world.server.now:
+        return True
+    return _is_requested(world, call.name, read_ca(data)) if call.name.endswith("-ca") else _is_behind(world, data)
+
+
+def _is_requested(world: World, name: str, ca: Authority) -> bool:
+    """Return whether the CA is rotating, or a user's annotation or Secret asks for something that it lacks."""
+    tls = world.cluster["spec"]["tls"] if name == f"{NAME}-client-ca" else {}
+    for key, used in (("clientCASecretName", ca.keys.ca), ("serverSecretName", ca.keys.server)):
+        offered = secret_data(world.server, NAMESPACE, tls.get(key, "")).get("tls.crt")
+        if offered != (used.pair.certificate if used and used.source else None):
+            return True
+    request = world.cluster["metadata"].get("annotations", {}).get(ROTATE_CA, ca.request)
+    return ca.rotation is not None or (request != ca.request and not ca.keys.ca.source)
+
+
+def _is_behind(world: World, data: dict[str, bytes]) -> bool:
+    """Return whether the client Secret doesn't match the announced mode or the CA."""
+    mode = parse.cluster(world.cluster).spec.tls_stage.announced
+    if ("ca.crt" in data) == (mode is ClientTLS.OFF) or (mode is ClientTLS.MUTUAL and "tls.crt" not in data):
+        return True
+    if mode is ClientTLS.OFF:
+        return False
+    ca = read_ca(secret_data(world.server, NAMESPACE, f"{NAME}-client-ca"))
+    signer, own = ca.in_use(pki.Profile.CLIENT).ca, data.get("tls.crt")
+    is_signed = own is None or (pki.is_signed(own, by=signer.certificate) and own.endswith(signer.chain))
+    return data["ca.crt"] != ca.clients_bundle or not is_signed
 
 
 def _replaces_key(world: World, call: Call) -> bool:

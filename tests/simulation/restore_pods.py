@@ -4,25 +4,26 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
+from datetime import datetime
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
+from etcd_operator.agent_api.name_set import encode
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.resources.flags import DATA_DIR
 from etcd_operator.resources.restore_pod import COPY, FETCH, FIND, PUBLISH, RESTORE, RESTORES
 from etcd_operator.resources.volume_pod import INSPECT, MARK
 from etcd_operator.startcheck.check import create_links
+from tests.simulation.auth_store import store_among
 from tests.simulation.controllers import FULL
 from tests.simulation.databases import Database
 from tests.simulation.pod_status import condition
 from tests.simulation.raft import DataDirectory, Put, cluster_id, initial_log, initial_members
-from tests.simulation.streamer import FOLDER, TIME, Timeline
+from tests.simulation.streamer import FOLDER, Timeline, time_of
 from tests.simulation.volumes import Mounted, initialised, with_wal
 
 if TYPE_CHECKING:
-    from datetime import datetime
-
     from etcd_operator.kube.port import Json
     from tests.simulation.etcd import Etcd
 
@@ -44,13 +45,15 @@ class BackupStore:
     """A store with a backup of these `keys` and values, or None. It responds only while it is `available`.
 
     The backup at LATEST_PATH has the keys `latest` of the cluster with the ID `latest_of`. `stream` is the newest
-    timeline of the change stream, and `moment` what it had when a user chose the target of a restore.
+    timeline of the change stream, and `moment` what it had when a user chose the target of a restore. `latest_in` is
+    the folder in which a search finds that backup.
     """
 
     keys: Keys | None = None
     available: bool = True
     latest: Keys | None = None
     latest_of: str = ""
+    latest_in: str = ""
     stream: Timeline | None = None
     moment: Timeline | None = None
 
@@ -94,7 +97,7 @@ def _reports(
 ) -> dict[str, Json]:
     """Do what the containers with these arguments do, and return their reports."""
     if FIND in containers:
-        return {FIND: _found(store, containers[FIND][1])}
+        return {FIND: _found(store, containers[FIND][1], _flags(containers[FIND]))}
     if INSPECT in containers:
         return {INSPECT: _inspected(_log_on(etcd, claims[0], INSPECT), old)}
     if MARK in containers:
@@ -119,7 +122,8 @@ def _reports(
             etcd.other_alarms = {**etcd.other_alarms, etcd.stored[claims[0]].cluster_id: alarms}
         if flaw:
             etcd.databases = {**etcd.databases, claims[0]: Database(flaw=flaw)}
-    fetched = {"revision": 1 + len(keys), "alarms": sorted(alarms), "authentication": False, "storageVersion": ""}
+    fetched = {"revision": 1 + len(keys), "alarms": sorted(alarms), "storageVersion": ""}
+    fetched |= {"authentication": store_among(keys).enabled, "users": encode(store_among(keys).users)}
     return {FETCH: fetched, RESTORE: {}, PUBLISH: published}
 
 
@@ -128,13 +132,17 @@ def _flags(arguments: list[str]) -> dict[str, str]:
 
 
 def _download(store: BackupStore, path: str, container: str) -> Keys:
-    keys = store.moment.keys if path in {FOLDER, BASE_PATH} else store.latest if path == LATEST_PATH else store.keys
+    keys = {BASE_PATH: store.moment and store.moment.keys, LATEST_PATH: store.latest}.get(path, store.keys)
     if not store.available or keys is None:
         raise _FailedError(container, "NotFound" if store.available else "StoreUnavailable", "the store has no backup")
     return keys
 
 
-def _found(store: BackupStore, path: str) -> Json:
+def _found(store: BackupStore, path: str, flags: dict[str, str]) -> Json:
+    if any(flag.startswith("to-") for flag in flags):
+        path = BASE_PATH
+    elif path.count("/") == FOLDER.count("/") and not PATH.startswith(path):
+        path = LATEST_PATH if store.moment is None and store.latest_in == path else BASE_PATH
     latest = path == LATEST_PATH
     manifest = {
         "createdAt": _TIME,
@@ -142,8 +150,10 @@ def _found(store: BackupStore, path: str) -> Json:
         "data": {"file": "snapshot-1.db.zst"},
         "etcd": {"version": "3.6.18", "clusterID": store.latest_of if latest else ""},
     }
-    if path == FOLDER:
-        target = {"targetRevision": manifest["snapshot"]["revision"], "targetTime": TIME, "usersAsOf": _TIME}
+    if path == BASE_PATH:
+        time = datetime.fromisoformat(flags["to-time"]) if "to-time" in flags else None
+        revision = 1 + len(store.moment.until(revision=int(flags.get("to-revision", 0)) or None, time=time))
+        target = {"targetRevision": revision, "targetTime": time_of(revision), "usersAsOf": _TIME}
         manifest["snapshot"]["revision"], manifest["etcd"]["clusterID"] = 1, store.moment.cluster_id
         return {"path": BASE_PATH, "state": "Verified", "manifest": manifest, **target}
     return {"path": path if latest else PATH, "state": "Verified", "manifest": manifest}

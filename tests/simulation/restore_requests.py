@@ -9,7 +9,7 @@ from etcd_operator.resources.kinds import Kind
 from tests.simulation.lineage import owed
 from tests.simulation.restore_pods import LATEST_PATH
 from tests.simulation.scenario import NAME, NAMESPACE, Event
-from tests.simulation.streamer import FOLDER
+from tests.simulation.streamer import FOLDER, time_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -38,6 +38,13 @@ def stream(world: World) -> Json:
     """Return the source that is the newest write of the change stream."""
     store = world.nodes.store = replace(world.nodes.store, moment=world.nodes.store.stream)
     return {"backup": {"target": {"storeName": "prod", "path": FOLDER, "revision": 1 + len(store.moment.keys)}}}
+
+
+def time(world: World) -> Json:
+    """Return the source that is the change stream at the time before its newest write."""
+    target = stream(world)["backup"]["target"]
+    target["time"] = time_of(max(1, target.pop("revision") - 1))
+    return {"backup": {"target": target}}
 
 
 def volumes(world: World) -> Json:

@@ -9,6 +9,7 @@ decisions about keys are tested with real etcd.
 | V2 | keys are written only after a confirmation, and only to the history from which the revisions are |
 | V3 | a revert is Complete only if all its keys are back, and its record has only its own transactions |
 | V4 | in a healthy cluster, each revert ends or is Planned |
+| V5 | a revert that fails, for example after a compaction, says so if it has written keys |
 """
 
 import json
@@ -27,6 +28,7 @@ from etcd_operator.resources.revert_job import CONTAINER
 from etcd_operator.runtime.events import Recorder
 from etcd_operator.runtime.metrics import Metrics
 from tests.builders import START_CHECK
+from tests.simulation.changes import Change, Compact
 from tests.simulation.controllers import collect_garbage
 from tests.simulation.invariants import require
 from tests.simulation.kube_client import SimKube, Verb
@@ -40,7 +42,11 @@ _METRICS = Metrics()
 
 @dataclass(slots=True)
 class Reverts:
-    """`asked_in` is the history of each revert, and `written` its transactions. `fate` disturbs one reconcile."""
+    """`asked_in` is the history of each revert, and `written` its transactions. `fate` disturbs one reconcile.
+
+    etcd has `compacted` the old values of some reverts. Those in `forgotten` have lost their status. `history` is
+    the last one that the cluster's status has named.
+    """
 
     server: ApiServer | None = None
     asked_in: dict[str, tuple] = field(default_factory=dict)
@@ -48,6 +54,9 @@ class Reverts:
     reported: dict[str, list[int]] = field(default_factory=dict)
     fate: Disturbance = field(default_factory=Disturbance)
     calls: int = 0
+    history: tuple = ()
+    compacted: set[str] = field(default_factory=set)
+    forgotten: set[str] = field(default_factory=set)
 
     def all(self, kind=Kind.REVERT):
         """Return the objects of a kind."""
@@ -59,6 +68,7 @@ class Reverts:
         name, (cluster_id, rollback) = f"revert-{len(self.asked_in)}", _history(world)
         spec = {"clusterName": NAME, "clusterID": cluster_id, "afterRollback": rollback, "confirmed": confirmed}
         spec |= {"prefix": "/config/", "target": {"revision": 1}, "until": {"revision": 2}}
+        self.history = cluster_id, rollback
         self.asked_in[name], self.written[name] = (cluster_id, rollback), []
         self.server.create(Kind.REVERT, NAMESPACE, {"metadata": {"name": name, "generation": 1}, "spec": spec})
 
@@ -68,6 +78,7 @@ class Reverts:
         found = self.all(kind)
         for body in found:
             name = body["metadata"]["name"]
+            self.forgotten |= {name} if what in {"status lost", "applied again"} else set()
             if what == "confirmed":
                 self.server.patch(kind, NAMESPACE, name, {"spec": {"confirmed": True}})
             elif what == "status lost":
@@ -80,11 +91,22 @@ class Reverts:
                 self.server.create(kind, NAMESPACE, {"metadata": {"name": name, "generation": 1}, "spec": body["spec"]})
         return bool(found)
 
+    def compact(self):
+        """Let etcd discard the old values of all reverts so far, and return whether there are any."""
+        self.compacted = {*self.asked_in}
+        return bool(self.compacted)
+
+    def note(self, call):
+        """Take note of a call of the cluster's reconciler."""
+        if isinstance(call, Change) and isinstance(call.what, Compact):
+            self.compact()
+
     def follow(self, world):
         """Reconcile each revert, and advance its Job. Raises Violated."""
         if self.server is None:
             return
         self.server.now = world.server.now
+        self.history = _history(world) if world.bootstrapped else self.history
         for body in () if world.operator_down else filter(is_open, self.all()):
             self._reconcile(world, body["metadata"]["name"])
         collect_garbage(self.server)
@@ -138,6 +160,8 @@ class Reverts:
             status, written = call.body["status"], self.written[call.name]
             require(world, status.get("phase") != "Complete" or len(written) == KEYS, f"V3: not all are back: {call}")
             require(world, undone_revisions(status.get("undo") or "") <= {*written}, f"V3: records others: {call}")
+            if status.get("phase") == "Failed" and written and call.name not in self.forgotten:
+                require(world, "written" in status["message"], f"V5: hides that it has written keys: {status}")
 
     def _advance(self, world, job):
         about, template = job["metadata"], job["spec"]["template"]
@@ -166,9 +190,11 @@ class Reverts:
             self._exit(pod, 3, {"error": {"message": "no member of etcd has a leader"}})
         elif options["--cluster-id"] not in reached:
             self._exit(pod, 7, {"error": {"message": "etcd has another cluster ID"}})
+        elif name in self.compacted:
+            self._exit(pod, 5, {"error": {"message": "etcd has compacted revision 1"}})
         elif "--confirm" in options and len(written) < KEYS:
             is_confirmed = self.server.get(Kind.REVERT, NAMESPACE, name)["spec"]["confirmed"]
-            require(world, is_confirmed and self.asked_in[name] == _history(world), f"V2: {name} writes")
+            require(world, is_confirmed and self.asked_in[name] == self.history, f"V2: {name} writes")
             written.append(world.ticks * 100 + len(written) + 1)
             self.reported[pod["metadata"]["name"]].append(written[-1])
         else:

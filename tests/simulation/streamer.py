@@ -1,7 +1,9 @@
 """The simulated change stream: what its Pod uploads, and what it reports."""
 
 from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
 
+from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.stream_pod import STREAM, STREAM_OF
@@ -17,7 +19,8 @@ CATCHES_UP = 2
 class Timeline:
     """The writes `keys` of the cluster `cluster_id`, which the Pod with the UID `pod` has uploaded.
 
-    EtcdBackups that existed `before` it began are no base. `number` counts timelines and gaps.
+    EtcdBackups that existed `before` it began are no base. `number` counts timelines and gaps. `owner` is the UID
+    of the EtcdCluster.
     """
 
     number: int
@@ -27,6 +30,18 @@ class Timeline:
     keys: tuple = ()
     pod: str = ""
     after_gap: bool = False
+    owner: str = ""
+
+    def until(self, *, revision=None, time=None):
+        """Return the writes up to a revision or a time, or else all."""
+        if time is not None:
+            revision = int((time - datetime.fromisoformat(time_of(0))).total_seconds())
+        return self.keys if revision is None else self.keys[: revision - 1]
+
+
+def time_of(revision):
+    """Return the time that the stream has for a revision: there is one in each second."""
+    return timestamp(datetime.fromisoformat(TIME) + timedelta(seconds=revision))
 
 
 def streams(pod):
@@ -61,7 +76,9 @@ def upload(nodes, pod):
     if not continues or (old.pod != uid and len(keys) - len(old.keys) > CATCHES_UP):
         before = frozenset(each["metadata"]["name"] for each in nodes.server.list(Kind.BACKUP))
         old = Timeline(old.number + 1 if old else 1, flags["epoch"], flags["cluster-id"], before, after_gap=continues)
-    nodes.store = replace(nodes.store, stream=replace(old, keys=keys, pod=uid))
+    nodes.store = replace(
+        nodes.store, stream=replace(old, keys=keys, pod=uid, owner=pod["metadata"]["labels"][STREAM_OF])
+    )
 
 
 def has_base(nodes):

@@ -198,6 +198,7 @@ def test_a_certificate_that_expires_soon_is_reported_on_time():
     world = cluster.world
     found = expiries(world.run.run_until_complete(world.operator.observe()))
     due = min(each.warns_at for each in found if each.kind == "client-ca")
+    cluster.do("expire", "certificates")  # they would in the jump below
     resynced(cluster, due - 200 * SECOND)
     assert is_on_time(first_time(cluster, lambda _: "CAExpiring" in warnings(cluster)), due)
 

@@ -61,6 +61,19 @@ def test_a_needless_restore_is_rejected_while_the_cluster_is_only_probed():
     assert not run(History({}, (("restore", "volumes"), ("wait", 8), ("settle",)))).failure
 
 
+def test_a_learner_that_is_given_up_does_not_degrade_the_cluster():
+    assert not run(History({}, (("replicas", 5), ("learner runs",), ("replicas", 3)))).failure
+
+
+def test_retain_also_keeps_the_claim_of_a_member_that_has_just_left():
+    assert not run(History({}, (("replicas", 1), ("member leaves",), ("when scaled", "Retain")))).failure
+
+
+def test_a_hibernated_cluster_lists_the_requests_that_wait():
+    asked = (("version", "3.7"), ("tls", "server"), ("defragment",), ("replace member", 0))
+    assert not run(History({"pace": 6}, (("replicas", 0), ("settle",), *asked, ("settle",)))).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

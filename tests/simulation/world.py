@@ -143,6 +143,7 @@ class World:
     and `snapshots` has all objects at each moment of a restore in place. `lease` has the highest revisions for the next
     process, and `copies` what someone has copied of the volumes, by the UID of the claim. All wall clocks were
     `set_back` by that much in total. `replicas_when_restored` were requested when the last restore completed.
+    `reported` is the highest revision of each cluster ID that members have shown to an operator that didn't crash.
     """
 
     scenario: Scenario
@@ -164,6 +165,7 @@ class World:
     unreachable: frozenset[str] = frozenset()
     requeue_after: float = 0.0
     lease: str = "{}"
+    reported: Mapping[int, int] = field(default_factory=dict)
     set_back: timedelta = timedelta()
     probing: Probing | None = None
     others_restart: bool = False
@@ -384,6 +386,7 @@ class World:
         if self.operator is not None:
             operator.memory.ever.take_over(self.lease if fate.frozen else "{}")
             self.lease = operator.memory.ever.text(max_bytes=MAX_BYTES)[0]
+            self.reported = dict(sorted((*self.reported.items(), *client.reported.items())))
         self.lineage = followed(self)
         self._report_restores(kube, recorder)
         if self._violated is not None:

@@ -3,7 +3,7 @@
 import argparse
 import sys
 import time
-from collections import Counter, defaultdict
+from collections import defaultdict
 
 from tests.simulation.walk import coverage
 from tests.simulation.walk.histories import draw
@@ -13,7 +13,7 @@ from tests.simulation.walk.shrink import shrink
 
 def walk(seeds, processes):
     """Print the failures of these seeds by kind, and return whether all have passed."""
-    failures, ends, missing = defaultdict(list), Counter(), coverage.expected()
+    failures, missing = defaultdict(list), coverage.expected()
     print(f"seeds {seeds[0]} to {seeds[-1]}", flush=True)
     for seed, result in run_seeds(seeds, processes=processes):
         missing -= result.occurred
@@ -21,12 +21,10 @@ def walk(seeds, processes):
             if result.kind not in failures:
                 print(f"seed {seed}: {result.failure[:200]}", flush=True)
             failures[result.kind].append(seed)
-        else:
-            ends[" and ".join(result.blocked) or "healthy"] += 1
     print()
     for kind, failed in sorted(failures.items(), key=lambda each: -len(each[1])):
         print(f"{len(failed):5} {kind}\n      seeds {' '.join(map(str, failed))}")
-    print(f"{ends.total()} of {len(seeds)} seeds passed: {', '.join(f'{n} {end}' for end, n in ends.most_common())}")
+    print(f"{len(seeds) - sum(map(len, failures.values()))} of {len(seeds)} seeds passed")
     if missing:
         print(f"never occurred: {', '.join(sorted(missing))}")
     return not failures
@@ -39,7 +37,7 @@ def show(seed, *, shrunk):
     if shrunk and result.failure:
         history = shrink(history, lambda other: run(other).kind == result.kind)
         result = run(history)
-    print(*result.log, "", history, "", result.failure or f"passed, blocked by {list(result.blocked)}", sep="\n")
+    print(*result.log, "", history, "", result.failure or "passed", sep="\n")
     return not result.failure
 
 

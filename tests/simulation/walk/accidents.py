@@ -6,6 +6,7 @@ from datetime import timedelta
 from cryptography import x509
 
 from etcd_operator.etcd.quorum import quorum
+from etcd_operator.observe.parse import SELECTED_NODE
 from etcd_operator.resources.kinds import Kind
 from tests.simulation import events, injections, maintenance
 from tests.simulation.actual_state import actual_state
@@ -56,6 +57,24 @@ _on_member("break log", events.damage)
 _on_member("node off", events.on_node_of, says="is off", do=Nodes.power_off, weight=2)
 _on_member("node cut off", events.on_node_of, says="is cut off", do=Nodes.cut_off)
 _on_member("cordon", events.on_node_of, says="is cordoned", do=Nodes.cordon)
+
+
+def _replace_node(nodes, name):
+    """Delete a node with its disks, and add another one in its zone. Only such disks need a PersistentVolume."""
+    if nodes.server.find(Kind.NODE, "", name) is None:
+        return
+    nodes.remove(name)
+    del nodes.silent[name]
+    for about in (claim["metadata"] for claim in nodes.server.list(Kind.CLAIM)):
+        if about["annotations"].get(SELECTED_NODE) == name:
+            nodes.etcd.remove_volume(about["uid"])
+            host = {"key": "kubernetes.io/hostname", "operator": "In", "values": [name]}
+            spec = {"nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [host]}]}}}
+            nodes.server.create(Kind.VOLUME, "", {"metadata": {"name": f"pvc-{about['uid']}"}, "spec": spec})
+    nodes.add(f"{name}.new")
+
+
+_on_member("node deleted", events.on_node_of, says="is deleted", do=_replace_node, weight=2)
 
 
 @action(0, 1)
@@ -116,7 +135,7 @@ def heal(cluster):
 def power_cut(cluster):
     """All nodes restart, and so does the operator."""
     nodes = cluster.world.nodes
-    for name in list(nodes.power):
+    for name in (node["metadata"]["name"] for node in nodes.server.list(Kind.NODE)):
         nodes.power_off(name)
         nodes.power_on(name)
     cluster.world.restart_operator()
@@ -173,7 +192,7 @@ def namespace_full(cluster, name):
 
 @action()
 def nodes_forbidden(cluster):
-    cluster.world.server.forbidden = frozenset({Kind.NODE})
+    cluster.world.server.forbidden = frozenset({Kind.NODE, Kind.VOLUME})
 
 
 @action()
@@ -225,6 +244,12 @@ def grow(cluster, kind):
     if any(etcd.database(process).size > process.quota for process in etcd.processes.values()):
         etcd.alarms |= {"NOSPACE"}
     return True
+
+
+@action()
+def compact(cluster):
+    """Etcd compacts the history from which the EtcdReverts read."""
+    return cluster.reverts.compact()
 
 
 @action("leader", "leader", "follower", "learner", 0, 1, 2, weight=5)

@@ -1,4 +1,4 @@
-"""The list of everything that can happen in a history. requests.py and accidents.py add to it."""
+"""The list of everything that can happen in a history. The other modules of the walk add to it."""
 
 from collections.abc import Callable
 from dataclasses import dataclass

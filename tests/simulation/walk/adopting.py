@@ -1,12 +1,16 @@
 """Histories that begin with the adoption of a running etcd: their sources, their actions, and their user."""
 
 from etcd_operator.api.conditions import BlockReason
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import CLUSTER_UID
 from tests.simulation import adoptions, events, source
 from tests.simulation.actual_state import actual_state
-from tests.simulation.changes import MoveLeader
+from tests.simulation.adoption_invariants import listed_old
+from tests.simulation.changes import MoveLeader, Remove
+from tests.simulation.kubernetes import merged
 from tests.simulation.source import Source
 from tests.simulation.triggers import at_once
-from tests.simulation.walk import requests
+from tests.simulation.walk import objects, requests
 from tests.simulation.walk.actions import action
 
 SOURCES = {
@@ -19,18 +23,15 @@ SOURCES = {
     "simple tokens": Source(tokens="Simple"),
 }
 
+_FOR_RECOVER = {BlockReason.STALE_OBJECT, BlockReason.STATUS_LOST}
+
 OWN_ACTIONS = ("stage", "old member stops", "old member restarts", "old members start", "leader moves")
 """They need a source."""
 
-OTHER_ACTIONS = (
-    *("pod", "container", "sandbox", "evict", "force delete", "stall", "cut off", "slow", "mute", "hide", "secret"),
-    *("service", "lose", "volume gone", "empty", "empty in place", "break log", "node off", "node cut off", "cordon"),
-    *("nodes on", "heal", "power cut", "operator", "crash", "lost call", "lost reply", "freeze", "late calls"),
-    *("status rejected", "namespace full", "nodes forbidden", "stale leaders", "hours", "write", "wait", "settle"),
-    *("setting", "pause", "maintenance", "schedule", "stream", "rotate", "defragment", "replace member", "rebalance"),
-    *("when deleted", "when scaled", "delete service", "expel"),
+EXCLUDED = dict.fromkeys(
+    ("export", "bring back"), "an export lacks the old members, and the rules A1 to A6 assume that no phase returns"
 )
-"""The usual actions that make sense beside old members, and that the CRD accepts there."""
+"""The actions that never happen in these histories, each with the reason."""
 
 
 @action("Finish", "Finish", "Cancel", weight=4)
@@ -40,7 +41,7 @@ def stage(cluster, value):
 
 
 def _stage(cluster):
-    return cluster.world.cluster["spec"]["bootstrap"]["adopt"]["stage"]
+    return (cluster.world.cluster or {"spec": {}})["spec"].get("bootstrap", {}).get("adopt", {}).get("stage")
 
 
 def _ask(cluster, value):
@@ -83,8 +84,57 @@ def leader_moves(cluster, number):
     return True
 
 
+def _after_deletion(cluster):
+    """Adopt the source again if it still has all its members. Otherwise, give it up for the volumes that are left."""
+    world, known = cluster.world, actual_state(cluster.world)
+    old = {*world.etcd.source.names}
+    if not (known.agreed and old <= known.names):
+        return give_up_source(cluster)
+    world.tell("* cleans up, and adopts again")
+    for name in sorted(known.names - old):
+        events.etcdctl("", lambda _, name=name: Remove(known.members[name].id), when=at_once).do(world)
+    world.statuses = ()
+    uids = sorted({claim["metadata"]["labels"][CLUSTER_UID] for claim in world.server.list(Kind.CLAIM)})
+    return requests.change(cluster, {"bootstrap": {"replaces": uids}}) or known.names != old
+
+
+def start_again(cluster):
+    """Delete an EtcdCluster that can't be recovered beside its source, and apply it again."""
+    cluster.world.tell("* deletes the EtcdCluster and its objects, and applies it again")
+    objects.delete_everything(cluster, claims=False)
+    cluster.world.create_cluster(cluster.deleted_spec)
+    _after_deletion(cluster)
+    return True
+
+
+def _repair_source(world):
+    """The operator repairs nothing beside old members, so their administrator does."""
+    world.tell("* repairs the databases, and disarms the alarms")
+    world.etcd.databases, world.etcd.alarms = {}, frozenset()
+    return True
+
+
+def give_up_source(cluster):
+    """Stop the old members for good, and create the EtcdCluster again without `bootstrap.adopt`."""
+    world = cluster.world
+    world.tell("* applies the EtcdCluster without bootstrap.adopt")
+    for name in world.etcd.source.names:
+        source.stop(world, name)
+        world.etcd.remove_volume(name)
+    world.etcd.source = None
+    objects.delete_everything(cluster, claims=False)
+    world.create_cluster(merged(cluster.deleted_spec, {"bootstrap": {"adopt": None}, "tls": {"peer": "Mutual"}}))
+    return True
+
+
 def decide(cluster):
     """Let the user end an adoption that holds, or cancel one that someone has disturbed. Return whether they do."""
+    if cluster.world.etcd.source is None:
+        return False
+    if cluster.world.etcd.alarms and listed_old(cluster.world) and actual_state(cluster.world).agreed:
+        return _repair_source(cluster.world)
+    if adoptions.phase(cluster.world) == "Checking" and cluster.deleted_spec and cluster.reasons - _FOR_RECOVER:
+        return _after_deletion(cluster)
     if adoptions.phase(cluster.world) not in {"Joining", "Holding"}:
         return False
     if BlockReason.SOURCE_CHANGED in cluster.reasons:

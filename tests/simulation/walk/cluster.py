@@ -7,13 +7,13 @@
     assert cluster.reasons == set()
     cluster.recover()
 
-requests.py and accidents.py have the actions, and truth.py tells what is really on the volumes.
+requests.py, accidents.py, objects.py and expiry.py have the actions, and truth.py tells what is really on the volumes.
 """
 
 import asyncio
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import cache
 
 from etcd_operator.resources.kinds import Kind
@@ -35,6 +35,9 @@ from tests.simulation.reverts import Reverts
 from tests.simulation.scenario import Scenario, nothing, spec
 from tests.simulation.walk import adopting, reasons, requests, truthful, user
 from tests.simulation.walk.actions import ACTIONS
+from tests.simulation.walk.losses import Losses
+from tests.simulation.walk.objects import Export
+from tests.simulation.walk.routine import Routine
 from tests.simulation.walk.witness import Witness
 from tests.simulation.world import World
 from tests.spec import restore_settings
@@ -45,7 +48,10 @@ LONGEST = 400
 _SECONDS, _MINUTE, _LONGEST_WAIT = timedelta(seconds=6), timedelta(seconds=70), timedelta(minutes=11)
 """Time jumps past etcd's health interval, past `replaceAfter` and any backoff, and past the repeat of a comparison."""
 
-_ADVICE_LIMIT = 10
+_ADVICE_LIMIT = 14
+
+_BREAK_PROMISES = {"skip", "stopped nodes", "cancel"}
+"""After these requests, as after an accident, a recovery may lose more than its preview said."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +83,11 @@ class Cluster:
     done: set[str] = field(default_factory=set)
     reverts: Reverts = field(default_factory=Reverts)
     deleted_spec: dict | None = None
+    deleted_cas: dict[str, dict] = field(default_factory=dict)
+    neglected_until: datetime | None = None
+    routine: Routine = field(default_factory=Routine)
+    losses: Losses = field(default_factory=Losses)
+    exported: Export | None = None
     _number: int = 0
     _certificates: tuple = ()
 
@@ -101,10 +112,14 @@ class Cluster:
     def do(self, name, *argument):
         """Let an action happen, and return whether it could. No time passes unless the action says so."""
         self.world.tell(" ".join(("*", name, *map(str, argument))))
+        before, self.routine = self.routine, self.routine.after(name)
         if ACTIONS[name].do(self, *argument) is False:
+            self.routine = before
             self.world.tell("  isn't possible now")
             return False
         self.done.add(name)
+        if name in _BREAK_PROMISES or self.routine.is_accident(name):
+            self.losses.forget_promises()
         self.world.unchanged_ticks = 0
         return True
 
@@ -116,13 +131,14 @@ class Cluster:
     def write(self, count=1):
         """Let the application write, and return how many writes were acknowledged.
 
-        It waits while a rollback is undecided: its writes could hide that from any operator.
+        It waits while a rollback or an export is undecided: its writes could hide that from any operator.
         """
         world, before = self.world, self.world.history.acknowledged
-        for _ in range(0 if world.lineage.cluster_id in self.witness.unaccepted else count):
+        for _ in range(0 if world.lineage.cluster_id in self.witness.unaccepted or world.lineage.rewound else count):
             write = (f"write-{self.next_number()}".encode(), b"")
             if world.write(*write):
                 world.history = replace(world.history, acknowledged=(*world.history.acknowledged, write))
+        self.losses.note_writes(world)
         return len(world.history.acknowledged) - len(before)
 
     def tick(self, count=1):
@@ -160,10 +176,10 @@ class Cluster:
             truthful.probes_miss_nothing(world)
 
     def recover(self):
-        """End all faults, and let a user follow the status. The cluster must become healthy, or say why it can't."""
+        """End all faults, and let a user follow the status. The cluster must become healthy."""
         for step in (("heal",), ("create cluster",), ("pause", False), ("resume",)):
             self.do(*step)
-        if self.setup.adopts:
+        if self.world.etcd.source is not None:
             self.do("old members start")
         self.settle()
         if not self.world.replicas:
@@ -180,11 +196,14 @@ class Cluster:
             self.settle()
         else:
             require(self.world, False, f"L3: following the status leads nowhere: {sorted(self.reasons)}")
+        require(
+            self.world, not self.blockers, f"S8: no way out of {' and '.join(sorted(self.reasons))} ({self.blockers})"
+        )
         if adoptions.phase(self.world) == "Cancelled":
             adoptions.cancelled(self.world)
         elif self.world.status.get("adoption", {}).get("next", {}).get("action") == "Delete":  # before the checks
             adoptions.source_is_as_before(self.world)
-        elif not self.blockers:
+        else:
             truthful.is_as_specified(self.world)
             self.reverts.check_end(self.world, self.tick)
 
@@ -234,6 +253,7 @@ class Cluster:
 
     def _always(self, world):
         self.witness.follow(world)
+        self.losses.follow(self)
         self.reverts.follow(world)
         running = [
             (one.pod, one.peer_trust, one.client_trust, world.etcd.files[one.pod])
@@ -241,12 +261,16 @@ class Cluster:
         ]
         checked = (running, world.server.list(Kind.SECRET), world.server.now.replace(second=0))
         if checked != self._certificates:
-            lockouts.nobody_is_locked_out(world)
+            lockouts.nobody_is_locked_out(world, neglected_until=self.neglected_until)
             self._certificates = checked
 
     def _each_call(self, world, call):
         self.witness.check_call(world, call)
-        truthful.check_call(world, call)
+        self.reverts.note(call)
+        if (status := truthful.saved_by(world, call)) is not None:
+            truthful.is_green_only_if_true(world, status)
+            truthful.offers_what_it_points_to(world, status)
+            self.routine.check(world, status)
         require(world, "ConflictingPlans" not in self.reasons, f"I3: {self.blockers[:1]}")
 
 

@@ -12,6 +12,7 @@ _KNOWN_DAMAGE = (("damage", "follower"), ("hours", 25), ("settle",))
 _OLD_COPIES = (("hours", 2), ("wait", 2), ("hours", 2), ("wait", 2))
 _BEST_IS_OFF = (("slow", 2), ("write", 3), ("node off", 0), ("put one back", 1))
 _STREAM = (("stream", True), ("settle",), ("write", 2))
+_RECOVER = (("settle",), ("run recover",))
 _CROWDED = (("cordon others", 0), ("replace member", 1), ("settle",), ("heal",))
 _THREE_OF_3_6 = {"replicas": 3, "version": "3.6"}
 _NO_REPAIR = {"maintenance": "no repair"}
@@ -91,6 +92,20 @@ PROCESSES = (
     ({}, [("delete cluster", "foreground"), ("settle",), ("create cluster",)], 3),
     ({}, [("revert", "confirmed"), ("wait", 1), ("reverts", "pod killed")], 3),
     ({}, [("revert", "planned"), ("restore", "backup"), ("settle",), ("reverts", "confirmed")], 3),
+    ({}, [("revert", "confirmed"), ("wait", 1), ("wait", 1), ("wait", 1), ("compact",)], 3),
+    ({"maintenance": "on"}, [("revert", "planned"), ("grow", "history"), ("settle",), ("reverts", "confirmed")], 3),
+    ({"auth": False}, [("tls", "plain"), ("wait", 8), ("expire", "all")], 3),
+    ({}, [*_STREAM, ("wait", 2), ("restore", "time")], 25),
+    ({"replicas": 3}, [("node deleted", 0), ("node deleted", 1), ("settle",), ("restore", "printed")], 20),
+    (
+        {"replicas": 3},
+        [("lose", 0), ("cordon", 1), ("pod", 1), ("settle",), ("restore", "printed"), ("settle",), ("skip",)],
+        8,
+    ),
+    ({}, [("status lost",), *_RECOVER], 4),
+    ({}, [("delete cluster", "orphan"), ("create cluster",), *_RECOVER], 4),
+    ({}, [("replace member", 0), ("settle",), ("write", 3), ("bring back", "old volumes"), *_RECOVER], 20),
+    ({}, [*_STREAM, ("export",), ("write", 3), ("wait", 2), ("bring back", "volumes and pods")], 8),
     ({"ready": False}, [], 10),
     ({"ready": False, "from_backup": True, "version": "3.6"}, [], 18),
 )
@@ -150,7 +165,7 @@ def draw(seed):
         "pace": chance.choice((1, 3, 3, 4, 6)),
         "accepts_loss": chance.random() < 0.5,
     }
-    steps, names = [("backup",), ("copy",), ("wait", 1)], sorted(ACTIONS.keys() - {*adopting.OWN_ACTIONS})
+    steps, names = [("backup",), ("export",), ("copy",), ("wait", 1)], sorted(ACTIONS.keys() - {*adopting.OWN_ACTIONS})
     count = chance.randint(3, 7)
     if seed % 3:
         first, process, ticks = PROCESSES[(seed - seed // 3) % len(PROCESSES)]
@@ -170,8 +185,8 @@ def _adoption(seed, chance):
         "replicas": chance.choice((3, 3, 3, 3, 5)),
         "pace": chance.choice((1, 3, 3, 4, 6)),
     }
-    steps, first = [*process, ("wait", chance.randint(0, ticks))], chance.choice(adopting.OWN_ACTIONS)
-    names = [*adopting.OWN_ACTIONS, *adopting.OTHER_ACTIONS]
+    steps, first = [("copy",), *process, ("wait", chance.randint(0, ticks))], chance.choice(adopting.OWN_ACTIONS)
+    names = sorted(ACTIONS.keys() - adopting.EXCLUDED.keys())
     return _with_actions(chance, settings, steps, first, names, chance.randint(2, 5))
 
 

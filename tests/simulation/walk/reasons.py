@@ -10,11 +10,10 @@ from etcd_operator.resources.quantity import whole_number
 from tests.simulation import outcomes, rotations, storage, streamer
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import require
-from tests.simulation.kubernetes import secret_data
 from tests.simulation.lineage import owed
 from tests.simulation.scenario import NAME, NAMESPACE
 from tests.simulation.services import TAKEN_PORT
-from tests.simulation.walk import truth
+from tests.simulation.walk import expiry, objects, truth
 
 
 def _named(world, blocker):
@@ -24,6 +23,8 @@ def _named(world, blocker):
 def _has_no_quorum(cluster, _):
     """Return whether too few voters have their data, or it needs another version. Otherwise they must be running."""
     world = cluster.world
+    if expiry.locks_out_members(world) or expiry.has_expired(world, f"{NAME}-operator"):
+        return True
     known, found = actual_state(world), truth.volumes(world)
     intact = [name for name in known.voters if name in found and name not in cluster.witness.put_back]
     is_lost = len(intact) < quorum(known.size or 1) or outcomes.version_needed_to_start(world) is not None
@@ -86,13 +87,15 @@ def _was_damaged(world):
     return any(database.flaw for database in world.etcd.databases.values())
 
 
-def _has_its_emergency(cluster, blocker):
+def _has_its_emergency(cluster, blocker):  # noqa: PLR0911 - one case for each emergency
     world = cluster.world
     match Emergency(blocker["message"]):
         case Emergency.ROLLBACK:
             return bool(cluster.witness.put_back)
         case Emergency.DATA_DIFFERS | Emergency.DATA_IN_DOUBT:  # without a quorum, nothing can end the doubt
             return _differ(cluster, blocker) or (_was_damaged(world) and not actual_state(world).agreed)
+        case Emergency.COPIED:
+            return _has_lost_its_status(cluster, blocker)
         case Emergency.ROTATION:
             return bool(rotations.rotation(world))
         case Emergency.TLS_CHANGE:
@@ -145,6 +148,15 @@ def _has_impossible_service(cluster, blocker):
     return is_balancer and wanted.get("loadBalancerClass") != present.get("loadBalancerClass")
 
 
+def _has_lost_its_status(cluster, _):
+    return not cluster.done.isdisjoint({"status lost", "bring back", "delete cluster"})
+
+
+def _has_idle_members(cluster):
+    known = actual_state(cluster.world)
+    return known.healthy != known.names
+
+
 CHECKS = {
     BlockReason.REJECTED_BY_KUBERNETES: _has_impossible_service,
     BlockReason.NO_QUORUM: _has_no_quorum,
@@ -171,12 +183,15 @@ CHECKS = {
     BlockReason.RESTORE_FAILED: _has_lost_its_source,
     BlockReason.ON_HOLD: _has_its_emergency,
     BlockReason.UNMANAGED_MEMBER: _lists_a_former_member,
-    BlockReason.TLS_SECRET_UNUSABLE: lambda cluster, _: (
-        b"-----END" not in secret_data(cluster.world.server, NAMESPACE, "own")["tls.key"]
-    ),
+    BlockReason.TLS_SECRET_UNUSABLE: expiry.is_unusable,
+    BlockReason.CA_UNUSABLE: expiry.is_unusable,
     BlockReason.TLS_CHANGE_REJECTED: lambda cluster, _: cluster.world.cluster["spec"]["tls"]["client"] != "Mutual",
     BlockReason.SOURCE_CHANGED: lambda cluster, _: bool(cluster.world.history.removed_by_user),
-    BlockReason.STALLED: lambda cluster, _: len(cluster.blockers) > 1,
+    BlockReason.STALE_OBJECT: lambda cluster, _: objects.has_orphans(cluster.world),
+    BlockReason.STATUS_LOST: _has_lost_its_status,
+    BlockReason.BACKUP_NOT_FOUND: lambda cluster, _: cluster.world.nodes.store.moment is None,
+    BlockReason.STALLED: lambda cluster, _: len(cluster.blockers) > 1 or objects.has_orphans(cluster.world),
+    BlockReason.SOURCE_UNHEALTHY: lambda cluster, _: bool(cluster.world.etcd.alarms) or _has_idle_members(cluster),
 }
 """The reasons that can outlast the faults of the walk. Each check gets the cluster and the blocker."""
 

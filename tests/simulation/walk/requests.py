@@ -1,6 +1,8 @@
 """What users ask for. An action returns False if it changes nothing."""
 
 import base64
+import json
+import re
 from dataclasses import replace
 
 import yaml
@@ -20,10 +22,8 @@ from tests.simulation import (
     volume_changes,
 )
 from tests.simulation.actual_state import actual_state
-from tests.simulation.auth_store import KEY
 from tests.simulation.changes import Remove
 from tests.simulation.kubernetes import merged
-from tests.simulation.lineage import owed
 from tests.simulation.restore_pods import LATEST_PATH
 from tests.simulation.scenario import NAME, NAMESPACE
 from tests.simulation.services import TAKEN_PORT
@@ -61,6 +61,8 @@ def change(cluster, part):
     body = cluster.world.cluster
     if body is None or (after := merged(body["spec"], part)) == body["spec"] or not _fits_its_modes(after):
         return False
+    if "adopt" in after.get("bootstrap", {}) and not _fits_its_adoption(body, after):
+        return False
     cluster.world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"spec": part})
     return True
 
@@ -76,6 +78,13 @@ def _fits_its_modes(spec):
     return ("auth" not in spec or modes["client"] == "Mutual") and not (has_own and modes["client"] == "Disabled")
 
 
+def _fits_its_adoption(body, spec):
+    """Return whether the CRD accepts this new spec with `bootstrap.adopt`."""
+    phase = body.get("status", {}).get("adoption", {}).get("phase", "Checking")
+    may_resize = phase in {"Checking", "Securing", "Complete"} and spec["replicas"] >= 3
+    return spec["tls"]["peer"] == "Adopted" and (may_resize or spec["replicas"] == body["spec"]["replicas"])
+
+
 def annotate(cluster, key, value):
     """Annotate the EtcdCluster, and return whether there is one."""
     if cluster.world.cluster is None:
@@ -85,11 +94,22 @@ def annotate(cluster, key, value):
 
 
 def apply_restore(cluster, spec):
-    """Create an EtcdRestore with this spec, the defaults and a new name."""
+    """Create and return an EtcdRestore with this spec, the defaults and a new name."""
     defaults = {"paused": False, "stopFirst": False, "acceptCorrupt": False, "clusterName": NAME}
     body = {"metadata": {"name": f"restore-{cluster.next_number()}"}, "spec": defaults | spec}
-    cluster.world.server.create(Kind.RESTORE, NAMESPACE, body)
-    return True
+    where = spec.get("backup", {}).get("target") or spec.get("volumes", {}).get("orNewer")
+    if where is not None and where["path"] not in {streamer.FOLDER, LATEST_PATH}:
+        _choose_moment(cluster.world, where["path"], or_backup="volumes" in spec)
+    return cluster.world.server.create(Kind.RESTORE, NAMESPACE, body)
+
+
+def _choose_moment(world, folder, *, or_backup):
+    """Keep what the change stream in this folder has now, unless a search would find a newer backup."""
+    store = world.nodes.store
+    is_there = streamer.has_base(world.nodes) and folder.endswith(store.stream.owner)
+    if is_there and or_backup and (store.latest_in, store.latest_of) == (folder, world.lineage.cluster_id):
+        is_there = store.stream.cluster_id == store.latest_of and len(store.stream.keys) >= len(store.latest)
+    world.nodes.store = replace(store, moment=store.stream if is_there else None)
 
 
 @action(0, 1, 1, 3, 3, 5, weight=5)
@@ -289,24 +309,41 @@ def backup(cluster):
     if not is_ready or world.record.in_place or truth.open_restores(world):
         return False
     log = world.etcd.leaders[0].data.log
-    logins = [(put.key, put.value) for put in log.puts if put.key == KEY][-1:]
-    keys = sorted(write for write in owed(world) if write[0] != KEY)
-    world.nodes.store = replace(world.nodes.store, latest=(*keys, *logins), latest_of=world.lineage.cluster_id)
+    uid, keys = world.cluster["metadata"]["uid"], tuple((put.key, put.value) for put in log.puts)
+    where = {"latest_of": world.lineage.cluster_id, "latest_in": f"{NAMESPACE}/{NAME}/{uid}"}
+    world.nodes.store = replace(world.nodes.store, latest=keys, **where)
+    for older in world.server.list(Kind.BACKUP, fields=f"status.path={LATEST_PATH}"):
+        world.server.delete(Kind.BACKUP, NAMESPACE, older["metadata"]["name"])
     name = f"backup-{cluster.next_number()}"
     body = {"metadata": {"name": name}, "spec": {"clusterName": NAME}}
     saved = {"phase": "Complete", "storeName": "prod", "path": LATEST_PATH, "clusterID": world.lineage.cluster_id}
     created = world.server.create(Kind.BACKUP, NAMESPACE, body)["metadata"]["creationTimestamp"]
-    status = saved | {"revision": log.revision, "createdAt": created}
+    status = saved | {"revision": log.revision, "createdAt": created, "clusterUID": uid}
+    status |= {"afterRollback": world.record.accepted_rollback}
     world.server.patch(Kind.BACKUP, NAMESPACE, name, {"status": status}, status=True)
     return True
 
 
-@action("backup", "backup", "backup first", "backup paused", "volumes", "undo", "printed", "stream", 0, 1, 2, weight=4)
+@action(
+    "backup",
+    "backup",
+    "backup first",
+    "backup paused",
+    "volumes",
+    "undo",
+    "printed",
+    "stream",
+    "time",
+    0,
+    1,
+    2,
+    weight=4,
+)
 def restore(cluster, source):
     """Apply an EtcdRestore.
 
-    The source is the backup, the change stream, the cluster's own volumes, those of the first cluster ("undo"), what
-    the status prints, or the volume of the member with this number, whatever alarm it has.
+    The source is the backup, the change stream up to its end or an earlier "time", the cluster's own volumes, those of
+    the first cluster ("undo"), what the status prints, or the volume of the member with this number, despite alarms.
     """
     world, own = cluster.world, cluster.world.lineage.cluster_id
     if source == "printed":
@@ -314,9 +351,9 @@ def restore(cluster, source):
         return printed is not None and apply_restore(cluster, yaml.safe_load(printed)["spec"])
     if not own or not (members := world.record.all_members):
         return False
-    if source == "stream":  # the store keeps one chosen moment, so it doesn't change during a restore
+    if source in {"stream", "time"}:  # the store keeps one chosen moment, so it doesn't change during a restore
         is_free = streamer.has_base(world.nodes) and not world.record.in_place and not truth.open_restores(world)
-        return is_free and apply_restore(cluster, {"clusterID": own} | restore_requests.stream(world))
+        return is_free and apply_restore(cluster, {"clusterID": own} | getattr(restore_requests, source)(world))
     if isinstance(source, int):
         named = {"clusterID": own, "claimName": members[source % len(members)]}
         return apply_restore(cluster, {"clusterID": own, "volumes": named, "acceptCorrupt": True})
@@ -364,6 +401,14 @@ def stopped_nodes(cluster):
 
 
 @action()
+def skip(cluster):
+    """Run the printed command with which an EtcdRestore continues without a copy of the data."""
+    messages = " ".join(each["message"] for each in cluster.blockers)
+    found = re.search(r"""patch etcdrestore \S+ --type=merge -p '({"spec":{"skip.*?)'""", messages)
+    return found is not None and _change_restores(cluster, json.loads(found[1])["spec"])
+
+
+@action()
 def cancel(cluster):
     """Delete the EtcdRestores that haven't ended."""
     found = truth.open_restores(cluster.world)
@@ -401,29 +446,4 @@ def expel(cluster, number):
     events.etcdctl("", lambda _: removal, when=at_once).do(world)
     if world.etcd.source is not None:
         world.etcd.source = replace(world.etcd.source, meddled=True)
-    return True
-
-
-@action("background", "background", "foreground")
-def delete_cluster(cluster, propagation):
-    """Delete the EtcdCluster. In the foreground, the operator sees it once more."""
-    world = cluster.world
-    if world.cluster is None:
-        return False
-    cluster.deleted_spec = world.cluster["spec"]
-    if propagation == "foreground":
-        world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"metadata": {"finalizers": ["foregroundDeletion"]}})
-    world.server.delete(Kind.CLUSTER, NAMESPACE, NAME)
-    if propagation == "foreground":
-        world.tick()
-        world.server.patch(Kind.CLUSTER, NAMESPACE, NAME, {"metadata": {"finalizers": None}})
-    return True
-
-
-@action()
-def create_cluster(cluster):
-    """Apply the manifest of the deleted EtcdCluster again."""
-    if cluster.world.cluster is not None:
-        return False
-    cluster.world.create_cluster(cluster.deleted_spec)
     return True

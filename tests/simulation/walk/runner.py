@@ -19,10 +19,9 @@ _PARTICULARS = re.compile(r"orders-(?!client|peer)[a-z0-9]{5}\b|\[.*|\b[0-9a-f]{
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """How a history has ended. `failure` is empty if it has passed, and `blocked` has the reasons that are left."""
+    """How a history has ended. `failure` is empty if it has passed."""
 
     failure: str
-    blocked: tuple[str, ...]
     occurred: frozenset[str]
     log: tuple[str, ...]
 
@@ -49,7 +48,7 @@ def _run(history, seen):
         failure = f"{type(error).__name__} in {traceback.extract_tb(error.__traceback__)[-1].name}: {error}"
         cluster.world.tell(traceback.format_exc())
     occurred = frozenset((*seen, *(f"action {name}" for name in cluster.done)))
-    return Result(failure, tuple(sorted(cluster.reasons)), occurred, cluster.world.log_lines)
+    return Result(failure, occurred, cluster.world.log_lines)
 
 
 def run_seeds(seeds, *, processes=None):
@@ -66,4 +65,4 @@ def _run_batch(seeds):
     gc.disable()
     with cached(plans=False), coverage.recorded() as seen:
         results = (_run(draw(seed), seen) for seed in seeds)
-        return [Result(each.failure, each.blocked, each.occurred, ()) for each in results]
+        return [Result(each.failure, each.occurred, ()) for each in results]

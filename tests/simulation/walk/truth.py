@@ -1,6 +1,5 @@
 """What is really on the volumes and in the Service, whatever the operator believes."""
 
-import json
 from dataclasses import dataclass
 
 from etcd_operator.api.restore import FINAL_PHASES
@@ -54,8 +53,8 @@ def with_clients(world):
 
 
 def seen_revision(world):
-    """Return the highest revision that the operator has seen of this EtcdCluster."""
-    return json.loads(world.lease).get(world.cluster["metadata"]["uid"], [0])[0] if world.cluster else 0
+    """Return the highest revision that members of the cluster in charge have reported to the operator."""
+    return world.reported.get(int(world.lineage.cluster_id or "0", 16), 0)
 
 
 def open_restores(world):

@@ -5,9 +5,12 @@
 | S1 | clients can write while the status is Available, and all voters are healthy unless it is Degraded |
 | S2 | a request that waits says so: a rotation, a defragmentation, a restore, another size, version or volume |
 | S3 | the reason of each blocker is true (reasons.py) |
-| S4 | without a blocker, the cluster ends as specified |
+| S4 | the cluster ends as specified |
 | S5 | where the operator only probes, a reconcile would change neither the status nor anything else |
 | S6 | the plan begins with the wait for other clusters only if all voters serve |
+| S7 | without an accident, there is no unexpected blocker, and the health conditions stay true (routine.py) |
+| S8 | each blocker has a way out: none is left once a user has done what the status says (user.py) |
+| S9 | a blocker that points to recovery options has some |
 """
 
 import json
@@ -36,15 +39,27 @@ _STOP_EVERYTHING = {
     BlockReason.EARLIER_VOLUMES,
     BlockReason.DATA_ROLLED_BACK,
     BlockReason.CORRUPT,
+    BlockReason.STALE_OBJECT,
+    BlockReason.STATUS_LOST,
 }
 """These blockers say themselves that nothing else happens."""
 
 
-def check_call(world, call):
-    """Check a new status of the EtcdCluster before it is saved."""
+def saved_by(world, call):
+    """Return the status of the EtcdCluster that the call saves from current reads; None for any other call."""
     is_status = isinstance(call, Call) and call.kind is Kind.CLUSTER and call.status
-    if is_status and not world.stale_kinds and invariants.succeeds(world, call):
-        is_green_only_if_true(world, merged(world.status, call.body["status"]))
+    is_saved = is_status and not world.stale_kinds and invariants.succeeds(world, call)
+    return merged(world.status, call.body["status"]) if is_saved else None
+
+
+def offers_what_it_points_to(world, status):
+    """Check that each blocker that points to recovery options has some, unless the user has already chosen one."""
+    options = status.get("recovery", {})
+    for each in () if "inPlace" in status else status["plan"]["blocked"]:
+        if "status.recovery" in each["message"] or "recovery options" in each["message"]:
+            require(world, "\n1. " in options.get("plan", ""), f"S9: {each['reason']} points to missing options")
+    for name in re.findall(r"status\.recovery\.(\w+)", f"{options.get('plan')} {status['plan']}"):
+        require(world, name in options or "inPlace" in status, f"S9: status.recovery.{name} is named, but missing")
 
 
 def is_green_only_if_true(world, status):
@@ -99,7 +114,7 @@ def says_what_waits(world):
     for body in truth.open_restores(world):
         require(world, bool(body.get("status", {}).get("message")), "S2: an EtcdRestore waits without a message")
     reasons = {blocker["reason"] for blocker in status["plan"]["blocked"]}
-    if reasons & _STOP_EVERYTHING or world.record.is_fenced or not world.replicas or not world.bootstrapped:
+    if reasons & _STOP_EVERYTHING or world.record.is_fenced or not world.bootstrapped:
         return
     if world.record.is_guest:
         names_pod = any(f"waiting for {name}" in status["plan"]["message"] for name in world.nodes.stalled)
@@ -109,12 +124,16 @@ def says_what_waits(world):
     text = json.dumps([status["plan"], status.get("warnings"), status["conditions"]]).lower()
     annotations = world.cluster["metadata"].get("annotations", {})
     peer = spec["tls"]["peer"].replace("Adopted", "Mutual")
-    has_peer_ca = peer == "Mutual" == status["tls"]["peer"]
-    rotated = read_ca(secret_data(world.server, NAMESPACE, rotations.PEER_CA)).request if has_peer_ca else None
+    peer_ca = secret_data(world.server, NAMESPACE, rotations.PEER_CA)
+    has_peer_ca = peer_ca and peer == "Mutual" == status["tls"]["peer"]
+    rotated = read_ca(peer_ca).request if has_peer_ca else None
     asked = peer, spec["tls"]["client"], spec["tls"]["client"]
     waiting = {
         "tls": tuple(status["tls"][key] for key in ("peer", "client", "announced")) != asked and not reasons,
-        "rotat": has_peer_ca and annotations.get(ROTATE_CA, rotated) != rotated and not rotations.rotation(world),
+        "rotat": has_peer_ca
+        and annotations.get(ROTATE_CA, rotated) != rotated
+        and not rotations.rotation(world)
+        and BlockReason.CA_UNUSABLE not in reasons,
         "defragment": annotations.get(DEFRAGMENT) not in (None, world.record.maintenance.request),
         "replicas": len(world.members) != world.replicas and not reasons,
         "replace": annotations.get(REPLACE) in world.members and not reasons,

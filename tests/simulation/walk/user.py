@@ -5,13 +5,14 @@ import re
 import yaml
 
 from etcd_operator.api.conditions import BlockReason
-from etcd_operator.resources.kinds import Kind
+from kubectl_etcd.errors import PluginError
 from tests.simulation import events, outcomes, rotations, tls_modes
 from tests.simulation.changes import Remove
 from tests.simulation.kubernetes import merged
 from tests.simulation.scenario import NAME
 from tests.simulation.triggers import at_once
-from tests.simulation.walk import adopting, requests, truth
+from tests.simulation.walk import adopting, expiry, objects, plugin, requests, truth
+from tests.simulation.walk.actions import action
 
 _ANNOTATE = re.compile(r"kubectl -n \S+ annotate (?:--overwrite )?etcd \S+ (?:--overwrite )?([\w./-]+)=([\w:.+-]*\w)")
 
@@ -21,18 +22,19 @@ def follow_status(cluster, tried):
 
     `tried` has the restores that were applied before: one that has failed isn't applied again.
     """
-    if rotations.rotation(cluster.world).get("needsConfirmation"):
-        return cluster.do("confirm")
     return (
-        (tls_modes.needs_confirmation(cluster.world) and cluster.do("require certificates"))
+        expiry.follow_runbook(cluster)
+        or (rotations.rotation(cluster.world).get("needsConfirmation") and cluster.do("confirm"))
+        or (tls_modes.needs_confirmation(cluster.world) and cluster.do("require certificates"))
         or adopting.decide(cluster)
         or _access(cluster)
         or _settings(cluster)
         or _open_restore(cluster)
+        or run_recover(cluster, tried)
         or _recovery(cluster, tried)
         or _annotation(cluster)
-        or (_says(cluster, "its tls.key cannot be read") and cluster.do("renew", "readable"))
         or _by_hand(cluster)
+        or _start_over(cluster)
     )
 
 
@@ -80,6 +82,8 @@ def _open_restore(cluster):
             cluster.do("cancel")
             cluster.settle()
             return requests.apply_restore(cluster, merged(body["spec"], {"volumes": {"claimName": claim[0]}}))
+        if '"skip' in message and cluster.do("skip"):
+            return True
         if body["status"]["phase"] == "Pending" or body["status"].get("progress", "").startswith("blocked"):
             return cluster.do("cancel")
     return False
@@ -90,11 +94,40 @@ def _recovery(cluster, tried):
     world = cluster.world
     if truth.open_restores(world) or (world.record.rolled_back and cluster.setup.accepts_loss):
         return False
-    for way in ("fromVolumes", "fromBackup"):
-        if (text := world.status.get("recovery", {}).get(way)) and text not in tried:
-            tried.add(text)
+    options = world.status.get("recovery", {})
+    best = f"from{options.get('recommended')}"
+    for way in (best, "fromNewest", "fromVolumes", "fromStream", "fromBackup"):
+        if (text := options.get(way)) and (attempt := (text, world.cluster["metadata"]["generation"])) not in tried:
+            tried.add(attempt)
             world.tell(f"* applies status.recovery.{way}")
-            return requests.apply_restore(cluster, yaml.safe_load(text)["spec"])
+            restore = requests.apply_restore(cluster, yaml.safe_load(text)["spec"])
+            cluster.losses.promise(restore, options["dataLoss"] if way == best else None)
+            return True
+    return False
+
+
+@action(weight=2)
+def run_recover(cluster, tried=None):
+    """Run `kubectl etcd recover` if the status asks for it: with the recommended option, or else with another one."""
+    world, is_last_resort, tried = cluster.world, tried is not None, set() if tried is None else tried
+    if not _says(cluster, "kubectl etcd recover") or "inPlace" in world.status or truth.open_restores(world):
+        return False
+    good = [("volumes", name) for name, volume in truth.volumes(world).items() if not volume.is_damaged]
+    for way, claim in (*((way, None) for way in (None, "best", "newest", "volumes", "backup", "members")), *good):
+        if (attempt := (way, claim, world.cluster["metadata"]["uid"])) in tried:
+            continue
+        tried.add(attempt)
+        try:
+            best = plugin.examine(world).known.assessment.recommended
+            plugin.recover(cluster, best and best.lower() if way == "best" else way, claim=claim)
+        except PluginError as error:
+            world.tell(f"* recover refuses {way}: {error}")
+            if "--clean-up" in str(error) and is_last_resort:
+                return adopting.start_again(cluster)
+            continue
+        if way in {None, "best"} and world.lineage.rewound:
+            cluster.losses.expect_the_newest(world)
+        return True
     return False
 
 
@@ -120,9 +153,24 @@ def _by_hand(cluster):
             name for name, volume in truth.volumes(world).items() if name in world.members and not volume.is_damaged
         ]
         return bool(good) and cluster.do("restore", world.record.all_members.index(good[0]))
-    if BlockReason.EARLIER_VOLUMES in cluster.reasons and not truth.open_restores(world):
-        world.tell("* deletes the claims of the earlier cluster, because nothing could be restored from them")
-        for claim in world.server.list(Kind.CLAIM):
-            world.server.delete(Kind.CLAIM, claim["metadata"]["namespace"], claim["metadata"]["name"])
-        return True
     return False
+
+
+def _start_over(cluster):
+    """Delete a lost cluster with its claims, but only if none of them really has usable data."""
+    world = cluster.world
+    if not cluster.reasons & {
+        BlockReason.EARLIER_VOLUMES,
+        BlockReason.NO_QUORUM,
+        BlockReason.STALE_OBJECT,
+        BlockReason.STATUS_LOST,
+    }:
+        return False
+    newest = world.lineage.cluster_id or next(reversed(world.lineage.earlier), None)
+    left = (volume for name, volume in truth.volumes(world, newest).items() if not volume.is_damaged)
+    if newest is not None and any(volume.writes and not volume.writes & world.lineage.undone for volume in left):
+        return False
+    world.tell("* starts over, because no data is left")
+    objects.delete_everything(cluster, claims=True)
+    world.create_cluster(cluster.deleted_spec)
+    return True

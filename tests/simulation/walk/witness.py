@@ -5,7 +5,6 @@
 | D1 | the operator never deletes the last volume with undamaged data |
 | D2 | a member that is known to be in the minority gets no clients, and the trusted majority does |
 | D3 | a restore takes no volume that is known to be bad while a good one is there, unless the user has named it |
-| D4 | a restore that reports `lost: nothing` has every acknowledged write |
 """
 
 from dataclasses import dataclass, field, replace
@@ -61,10 +60,6 @@ class Witness:
                 self._keeps_good_data(world, call)
             case Verb.PATCH, Kind.POD if call.body["metadata"].get("labels", {}).get(SERVING) and not world.stale_kinds:
                 require(world, call.name not in self.minority(world), f"D2: sends clients to the minority: {call}")
-            case Verb.PATCH, Kind.RESTORE if call.body["status"].get("clusterID"):
-                said = world.server.get(call.kind, call.namespace, call.name).get("status", {}) | call.body["status"]
-                if said.get("lost") == "nothing" and world.lineage.completed[-1:] == (call.precondition.uid,):
-                    self._has_lost_nothing(world, hex_id(world.lineage.asked[call.precondition.uid].cluster_id))
 
     def check_at_rest(self, world):
         """Check who gets clients once the operator has had time to act."""
@@ -125,17 +120,11 @@ class Witness:
         good = [
             volume
             for name, volume in found.items()
-            if not volume.is_damaged and volume.node not in request.stopped_nodes and name not in world.history.removed
+            if not volume.is_damaged
+            and volume.node not in request.stopped_nodes
+            and name not in (*world.history.removed, *request.skip_volumes)
         ]
         is_wrong = taken.uid in self.known_damaged and any(volume.uid not in self.known_outdated for volume in good)
         require(world, not is_wrong, f"D3: restores from {claim}, which is known to be damaged")
         is_wrong = taken.uid in self.known_outdated and any(lost & (volume.writes - taken.writes) for volume in good)
         require(world, not is_wrong, f"D3: restores from {claim}, which is known to be outdated")
-
-    def _has_lost_nothing(self, world, before):
-        acknowledged = world.lineage.earlier[before] | self.unaccepted.get(before, frozenset())
-        restored = truth.volumes(world, world.lineage.cluster_id).values()
-        lost = acknowledged - frozenset().union(*(volume.writes for volume in restored))
-        if not self.known_outdated:
-            lost -= self.without_trace
-        require(world, not (lost and restored), f"D4: nothing is said to be lost, but {len(lost)} writes are")

@@ -6,12 +6,12 @@ import pytest
 
 from tests.mutants import guards
 from tests.mutants.mutation import mutated
-from tests.mutants.simulated import FAULTS
+from tests.mutants.simulated import FAULTS, IN_THE_WALK
 from tests.simulation import scenarios
 
 PACKAGE = Path(__file__).parents[3] / "etcd_operator"
 
-MUTATIONS = (*guards.ALL, *(fault.mutation for fault in FAULTS))
+MUTATIONS = (*guards.ALL, *(fault.mutation for fault in FAULTS), *(each[0] for each in IN_THE_WALK))
 
 
 @pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda mutation: f"{mutation.module}: {mutation.guard}")

@@ -1,0 +1,62 @@
+"""`kubectl etcd recover` and the recovery options return the newest data that exists."""
+
+import pytest
+
+from kubectl_etcd.recover_plan import ChoiceNeededError
+from tests.simulation.lineage import writes_in
+from tests.simulation.walk import plugin
+from tests.simulation.walk.cluster import new_cluster
+
+SETTLE = ("settle",)
+
+
+def after(*steps, **settings):
+    """Return the cluster after these actions, and the writes that it has acknowledged."""
+    cluster = new_cluster(pace=3, **settings)
+    for step in steps:
+        assert cluster.do(*step), step
+    return cluster, set(cluster.world.history.acknowledged)
+
+
+def served(cluster):
+    cluster.settle()
+    assert cluster.conditions["Available"] == "True"
+    return writes_in(cluster.world.etcd.leaders[0].data)
+
+
+def test_a_later_claim_wins_over_a_majority_of_exported_volumes():
+    later = (("replace member", 0), SETTLE, ("write", 3), SETTLE)
+    cluster, acknowledged = after(("export",), *later, ("bring back", "old volumes"), SETTLE)
+    assert plugin.recover(cluster, "volumes").loss.certainty != "None"
+    assert served(cluster) >= acknowledged
+
+
+@pytest.mark.parametrize("source", ["stream", "newest"])
+def test_the_stream_is_restored_although_exported_members_form_a_quorum(source):
+    later = (("hours", 20), ("write", 3), SETTLE)
+    exported = (("stream", True), SETTLE, ("export",))
+    cluster, acknowledged = after(*exported, *later, ("bring back", "volumes and pods"), SETTLE)
+    assert acknowledged - writes_in(cluster.world.etcd.leaders[0].data)
+    with pytest.raises(ChoiceNeededError):
+        plugin.recover(cluster)
+    plugin.recover(cluster, source)
+    assert served(cluster) >= acknowledged
+
+
+@pytest.mark.parametrize("accident", [[("status lost",)], [("delete cluster", "orphan"), ("create cluster",)]])
+def test_the_original_members_keep_running(accident):
+    cluster, acknowledged = after(("write", 3), SETTLE, *accident, SETTLE)
+    running = set(cluster.world.etcd.processes)
+    assert plugin.recover(cluster).loss.certainty == "None"
+    assert served(cluster) >= acknowledged
+    assert set(cluster.world.etcd.processes) == running
+
+
+def test_an_adopted_cluster_that_is_applied_again_says_how_to_get_its_data_back():
+    cluster, acknowledged = after(("stage", "Finish"), SETTLE, ("delete cluster", "background"), SETTLE, adopts="three")
+    cluster.do("create cluster")
+    cluster.settle()
+    assert cluster.reasons == {"EarlierVolumes"}
+    assert "without bootstrap.adopt" in cluster.world.status["recovery"]["plan"]
+    cluster.recover()
+    assert served(cluster) >= acknowledged
