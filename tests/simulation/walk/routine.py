@@ -19,6 +19,7 @@ _HARMFUL = {"expel", "delete service"}
 """Requests that are accidents."""
 
 _CAUSES = {
+    BlockReason.STALLED: {"hours"},  # no Pod makes progress while the time jumps
     BlockReason.PAUSED: {"pause"},
     BlockReason.VERSION_REJECTED: {"version"},
     BlockReason.VOLUME_REPLACEMENT_REQUIRED: {"volume size"},
