@@ -193,7 +193,7 @@ def _not_begun(observed: RestoreObservation, cluster: Cluster) -> Json:  # noqa:
             return _only(Phase.PENDING, f"the status of {name} reports a quorum, which the operator is verifying")
         message = f"{name} has a quorum that serves all the data on its volumes, and the operator replaces lost members"
         return _only(Phase.REJECTED, f"{message}, so nothing needs to be restored")
-    return _only(Phase.PENDING, _awaited(cluster))
+    return _only(Phase.PENDING, _awaited(cluster, spec))
 
 
 def _has_waited(observed: RestoreObservation) -> bool:
@@ -213,13 +213,14 @@ def _condition(cluster: Cluster, kind: ConditionType) -> Json:
     return next((each for each in cluster.status.get("conditions", ()) if each["type"] == kind), {})
 
 
-def _awaited(cluster: Cluster) -> str:
+def _awaited(cluster: Cluster, spec: RestoreSpec) -> str:
     name = cluster.meta.name
     if cluster.spec.paused:
         return f"EtcdCluster {name} is paused. Set its spec.paused to false"
     if not cluster.spec.replicas:
         return f"EtcdCluster {name} is hibernated. Set its spec.replicas to 1 or more"
-    if not cluster.record.accepts_clients:
+    is_offered = f'"{hex_id(spec.cluster_id)}"' in cluster.status.get("recovery", {}).get("fromVolumes", "")
+    if not cluster.record.accepts_clients and not is_offered:
         return (
             f"EtcdCluster {name} has no cluster ID yet. To restore the volumes of a deleted cluster, use both IDs "
             "from status.recovery.fromVolumes of the EtcdCluster. To start a new cluster from a backup, use "
