@@ -11,7 +11,7 @@ from etcd_operator.etcd.quorum import may_remove_dead, needed_to_add, quorum
 from etcd_operator.observation import Cause, Unauthorized, Unknown
 from etcd_operator.plan.facts.adoption import adoption_blockers, is_cancelled, may_add
 from etcd_operator.plan.facts.bootstrap import may_bootstrap
-from etcd_operator.plan.facts.ca import unusable_cas
+from etcd_operator.plan.facts.ca_blockers import ca_blockers, earlier_cas
 from etcd_operator.plan.facts.copied_keys import copy_blockers
 from etcd_operator.plan.facts.corruption import hash_blockers
 from etcd_operator.plan.facts.defragmentation import space_blockers
@@ -31,10 +31,8 @@ from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.facts.volumes import volume_mismatch
 from etcd_operator.plan.facts.window import window_blockers
 from etcd_operator.plan.model import Blocker
-from etcd_operator.resources.ca import cas_of
 from etcd_operator.resources.names import member_of
 from etcd_operator.resources.quantity import quantity, whole_number
-from etcd_operator.resources.trust import has_outdated_trust
 from etcd_operator.resources.tuning import too_small_for_quota, tuning
 
 if TYPE_CHECKING:
@@ -48,11 +46,6 @@ UNAUTHORIZED = (
     "etcd rejects the operator because authentication is enabled. Clients are still served, but the operator can't "
     "repair, resize, upgrade or back up the cluster. The operator needs a client certificate, which it only has if "
     "tls.client is Mutual. Run etcdctl auth disable, or restore a snapshot into a cluster with tls.client: Mutual"
-)
-
-EARLIER_CAS = (
-    "Kubernetes reports a quorum as ready, but no member responds to the operator. The members were started with an "
-    "earlier CA. If that CA has expired, set replicas to 0 and then back, so that the members load the current CA"
 )
 
 _REASON = {
@@ -76,7 +69,7 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
     of_membership = () if state.record.has_old_data else of_members(state)
     return (
         *rollback_blockers(state),
-        *_of_cas(state),
+        *ca_blockers(state),
         *own_secret_blockers(state),
         *copy_blockers(state),
         *tls_blockers(state),
@@ -87,28 +80,6 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
         *auth_blockers(state.observed),
         *service_blockers(state),
     )
-
-
-def _of_cas(state: ClusterState) -> Iterator[Blocker]:
-    for name, problem in unusable_cas(state).items():
-        advice = (
-            "Restore the Secret from a backup of the namespace. The members keep running until their certificates "
-            "expire"
-        )
-        if name in state.cas.intact:
-            advice = _after_expiry(state, name)
-        message = f"Secret {name}: {problem}. {advice}"
-        yield Blocker("renew certificates", BlockReason.CA_UNUSABLE, message)
-
-
-def _after_expiry(state: ClusterState, name: str) -> str:
-    if state.takeover.keeps_cas or state.record.in_place is not None:
-        return "No CA can be replaced during a restore. Delete the EtcdRestore, and apply it again once the CA is valid"
-    if name not in cas_of(state.identity, state.spec.tls).values():
-        return "No member uses this CA yet. To continue, renew or rotate the CA"
-    if state.spec.bootstrap.adopt is not None:  # the CRD rejects replicas: 0
-        return "First renew or rotate the CA, and then delete the Pods of all members"
-    return "Set replicas to 0, renew or rotate the CA, and start the members again"
 
 
 def _of_membership(state: ClusterState) -> Iterator[Blocker]:
@@ -122,8 +93,8 @@ def _of_membership(state: ClusterState) -> Iterator[Blocker]:
         message, reason = _no_quorum(state), BlockReason.NO_QUORUM
         if isinstance(state.observed.etcd.members, Unauthorized):
             message, reason = UNAUTHORIZED, BlockReason.REJECTED_BY_ETCD
-        elif _run_with_earlier_cas(state):
-            message, reason = EARLIER_CAS, BlockReason.CA_UNUSABLE
+        elif locked_out := earlier_cas(state):
+            message, reason = locked_out, BlockReason.CA_UNUSABLE
         yield Blocker("change the members", reason, message)
         yield from _of_version(state, None)
         if isinstance(state.observed.nodes, Unknown) and all_fail(state):
@@ -168,16 +139,6 @@ def _lost_nodes(state: ClusterState) -> str:
     """Return the voters' nodes that are down, in parentheses; empty if none is known to be."""
     found = {node.name: node.outage for name in state.record.voters if (node := state.observed.lost_node_of(name))}
     return f" ({', '.join(message for _, message in sorted(found.items()))})" if found else ""
-
-
-def _run_with_earlier_cas(state: ClusterState) -> bool:
-    """Return whether no member answers, although a quorum is ready for its kubelets, with CAs that were replaced."""
-    observed, voters = state.observed, state.record.voters
-    if any(not isinstance(view.status, Unknown) for view in observed.etcd.views.values()):
-        return False
-    ready = [pod for name in voters if (pod := observed.pods.get(name)) is not None and pod.etcd_ready]
-    staying = (pod for pod in ready if not pod.meta.deleting)
-    return sum(has_outdated_trust(pod, observed.secrets.get(pod.member)) for pod in staying) >= quorum(len(voters))
 
 
 def _of_bootstrap(state: ClusterState) -> Iterator[Blocker]:

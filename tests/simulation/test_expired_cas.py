@@ -104,3 +104,12 @@ def test_a_restore_and_an_expired_ca_do_not_wait_for_each_other():
     cluster = after([("expire", "all"), SETTLE, ("restore", "volumes"), SETTLE])
     assert "Delete the EtcdRestore" in cluster.blockers[0]["message"]
     cluster.recover()
+
+
+def test_a_ca_expires_after_only_one_member_has_restarted_for_its_successor():
+    cluster = after(OWN_CA)
+    expiry.issue_new_keys(cluster)
+    cluster.until(lambda world: len({one.client_trust for one in world.etcd.processes.values()}) > 1)
+    after([("expire", "own ca"), SETTLE], cluster)
+    assert "CAUnusable" in cluster.reasons
+    cluster.recover()

@@ -74,6 +74,11 @@ def test_a_hibernated_cluster_lists_the_requests_that_wait():
     assert not run(History({"pace": 6}, (("replicas", 0), ("settle",), *asked, ("settle",)))).failure
 
 
+def test_a_defragmentation_that_waits_for_a_paused_restore_has_not_stalled():
+    steps = (("backup",), ("restore", "backup paused"), ("settle",), ("defragment",), ("wait", 20))
+    assert not run(History({"pace": 6}, steps)).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

@@ -250,6 +250,8 @@ class _Moment:
         restoring = self._saving(plan, progress, old=own.record)
         if own.action is Action.STABLE:
             return restoring
+        if own.action is Action.WAIT_FOR_MAINTENANCE:  # it waits for this restore, so it hasn't stalled
+            own = replace(own, awaits=restoring.awaits)
         return combined(self.state.with_record(restoring.record), [replace(own, record=restoring.record), restoring])
 
     def _saving(

@@ -74,6 +74,8 @@ def follow_runbook(cluster):
     """Do what a blocker about a CA or a user's Secret says, and return whether there is one."""
     world = cluster.world
     found = {_named(each): each["message"] for each in cluster.blockers if each["reason"] == BlockReason.CA_UNUSABLE}
+    if not world.bootstrapped and cluster.reasons & {BlockReason.STATUS_LOST, BlockReason.STALE_OBJECT}:
+        return False  # that blocker is listed first
     if gone := [name for name, message in found.items() if "it is gone" in message]:
         world.tell(f"* restores Secret {gone[0]}")
         uid = world.cluster["metadata"]["uid"]  # it may have changed since

@@ -7,10 +7,9 @@ from etcd_operator.etcd.versions import parse_version
 from etcd_operator.plan.holds import Emergency
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.quantity import whole_number
-from tests.simulation import outcomes, rotations, storage, streamer
+from tests.simulation import outcomes, rotations, storage
 from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import require
-from tests.simulation.lineage import owed
 from tests.simulation.scenario import NAME, NAMESPACE
 from tests.simulation.services import TAKEN_PORT
 from tests.simulation.walk import expiry, objects, truth
@@ -77,8 +76,10 @@ def _has_no_usable_volume(cluster, blocker):
     bad = {*world.history.removed, *witness.put_back}
     wanted = (volume for name, volume in found.items() if source.claim_name in (None, name) and name not in bad)
     is_unclear = bool(witness.put_back) or (_was_damaged(world) and not witness.known_damaged)
-    if "change stream" in blocker["message"] and streamer.has_base(world.nodes):
-        is_unclear |= "may be newer" in blocker["message"] or all(owed(world) - each.writes for each in found.values())
+    if "skipStore" in blocker["message"]:
+        stream, chosen = world.nodes.store.stream, found.get(world.record.in_place.other.restore.volume.claim)
+        is_newer = stream is not None and (chosen is None or {*stream.keys} - chosen.writes)
+        return is_newer or "may be newer" in blocker["message"]
     asks = source.claim_name is None and "volumes.claimName" in blocker["message"]
     return all(volume.is_damaged for volume in wanted) or (is_unclear and asks)
 

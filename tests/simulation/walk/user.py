@@ -69,6 +69,12 @@ def _settings(cluster):
     return BlockReason.DEFRAGMENTATION in cluster.reasons and world.replicas == 1 and cluster.do("replicas", 3)
 
 
+def _undamaged(world):
+    return [
+        name for name, volume in truth.volumes(world, world.lineage.cluster_id or None).items() if not volume.is_damaged
+    ]
+
+
 def _open_restore(cluster):
     """Give up a restore that is blocked or can't begin, or apply it again with the field that its message names."""
     for body in truth.open_restores(cluster.world):
@@ -77,7 +83,7 @@ def _open_restore(cluster):
             cluster.do("cancel")
             cluster.settle()
             return requests.apply_restore(cluster, body["spec"] | {"acceptCorrupt": True})
-        claim = re.search(rf"{NAME}-[a-z0-9]{{5}}\b", message)
+        claim = re.search(rf"{NAME}-[a-z0-9]{{5}}\b", message) or _undamaged(cluster.world)
         if "set volumes.claimName" in message and claim and "claimName" not in body["spec"]["volumes"]:
             cluster.do("cancel")
             cluster.settle()
