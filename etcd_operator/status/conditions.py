@@ -200,8 +200,9 @@ def _degraded(observed: Observation, plan: Plan, state: Health) -> _Finding:
 def degraded_reason(observed: Observation, plan: Plan, state: Health) -> tuple[Reason, str] | None:
     """Return what is wrong with a cluster that has a quorum; None if nothing is."""
     # A member that has just been promoted counts. One that has just been given up doesn't.
-    record = observed.cluster.record
-    joining = {*record.joining, *(each.member for each in record.pending_cleanup)} - {*plan.record.voters}
+    given_up = {each.member for each in observed.cluster.record.pending_cleanup}
+    learners = (name for name, entry in members(observed) if name in given_up and entry and entry.is_learner)
+    joining = {*observed.cluster.record.joining, *learners} - {*plan.record.voters}
     asked = observed.cluster.spec.replicas
     unhealthy = [
         name for name, _ in members(observed) if name not in joining and member_phase(observed, name)[0] != "Healthy"
