@@ -115,7 +115,9 @@ def examine(objects: Objects, quorum: Members | None, backups: list[Json] | ApiE
     # Pods don't count, because the operator also recreates them while no member responds.
     created = (parse.created(it) for kind in ("secrets", CLAIMS) for it in objects.of_members(kind).values())
     copied = found.cluster.record.copied or bool(objects.old and not are_originals(created, found.seen))
-    cluster_id = _cluster_id(objects, found, copied=copied)
+    is_tentative = _is_unfinished_restore(found, quorum)
+    copied |= is_tentative
+    cluster_id = _cluster_id(objects, replace(found, serving="") if is_tentative else found, copied=copied)
     members = quorum if quorum and quorum.cluster_id == cluster_id else _without_quorum(objects, found, cluster_id)
     adoption = lost_status.recovered(cluster, [*_modes(objects).values()], len(members.voters), members.others)
     record = _record(objects, found, members, now.replace(microsecond=0))
@@ -124,6 +126,13 @@ def examine(objects: Objects, quorum: Members | None, backups: list[Json] | ApiE
     record = replace(record, copied=not is_guest and (copied or _is_contradicted(objects, found, members, record)))
     found = replace(found, cluster=replace(found.cluster, record=record))
     return Situation(objects, quorum, members, Copies(cluster, found, backups, now), memo, adoption)
+
+
+def _is_unfinished_restore(found: Evidence, quorum: Members | None) -> bool:
+    """Return whether an EtcdRestore has started the quorum, and clients last used the cluster that it replaces."""
+    claims = [claim.meta for name, claim in found.claims.items() if quorum and name in quorum.voters]
+    is_unused = all(CREATED_FOR in each.annotations and CLUSTER_ID not in each.labels for each in claims)
+    return bool(claims) and is_unused and not found.cluster.record.accepts_clients
 
 
 def _cluster_id(objects: Objects, found: Evidence, *, copied: bool) -> str:

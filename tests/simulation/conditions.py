@@ -12,6 +12,7 @@ _STATUS = {
         "DataDiffers": "True",
         "TooFewMembers": "True",
         "DataRolledBack": "True",
+        "DataMayBeOld": "True",
         "MembersUnreachable": "Unknown",
     },
 }

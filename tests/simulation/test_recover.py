@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubectl_etcd.recover_plan import ChoiceNeededError
+from kubectl_etcd.recover_plan import ChoiceNeededError, loss_of_keeping
 from tests.simulation.lineage import writes_in
 from tests.simulation.walk import plugin
 from tests.simulation.walk.cluster import new_cluster
@@ -58,5 +58,15 @@ def test_an_adopted_cluster_that_is_applied_again_says_how_to_get_its_data_back(
     cluster.settle()
     assert cluster.reasons == {"EarlierVolumes"}
     assert "without bootstrap.adopt" in cluster.world.status["recovery"]["plan"]
+    cluster.recover()
+    assert served(cluster) >= acknowledged
+
+
+def test_the_members_of_an_unfinished_restore_are_not_said_to_have_everything():
+    cluster, acknowledged = after(("backup",), ("write", 2), ("restore", "backup"))
+    cluster.until(lambda world: any(leader.member in world.lineage.attempts for leader in world.etcd.leaders))
+    cluster.do("status lost")
+    cluster.settle()
+    assert loss_of_keeping(plugin.examine(cluster.world)).certainty == "Known"
     cluster.recover()
     assert served(cluster) >= acknowledged

@@ -31,9 +31,17 @@ def status_lost(cluster):
     world = cluster.world
     if not world.status:
         return False
+    _forget_restore(world)
     body = {key: value for key, value in world.cluster.items() if key != "status"}
     world.server._store((Kind.CLUSTER, NAMESPACE, NAME), body)  # noqa: SLF001
     return True
+
+
+def _forget_restore(world):
+    """Without the record of a restore, either of its two clusters may continue. It is then judged like an export."""
+    run = world.record.in_place
+    if run is not None and run.phase in {"Starting", "Cancelling"}:
+        world.lineage = replace(world.lineage, rewound=True)
 
 
 @action("background", "background", "foreground", "orphan", "orphan", weight=2)
@@ -43,6 +51,8 @@ def delete_cluster(cluster, propagation):
     if world.cluster is None:
         return False
     cluster.deleted_spec, uid = world.cluster["spec"], world.cluster["metadata"]["uid"]
+    if propagation == "orphan":
+        _forget_restore(world)
     for key, body in list(world.server.objects.items()) if propagation == "orphan" else ():
         if any(owner["uid"] == uid for owner in body["metadata"].get("ownerReferences", ())):
             world.server.patch(*key, {"metadata": {"ownerReferences": None}})
