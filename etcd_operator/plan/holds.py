@@ -53,6 +53,7 @@ class Operation(Enum):
     ADMIT_CLIENTS = "Send clients to any member"
     ADMIT_SUSPECT = "Send clients to a member that was outvoted or not compared"
     ROTATE = "Start the rotation of a CA"
+    REPLACE_CA = "Replace a CA that has expired"
     ROTATE_AGAIN = "Replace the keys of an unfinished rotation"
     CHANGE_TLS = "Take the TLS modes to their next stage"
 
@@ -76,20 +77,21 @@ _NEEDS_A_CLUSTER = frozenset(
         Operation.REVERT,
         Operation.ADMIT_CLIENTS,
         Operation.ROTATE,
+        Operation.REPLACE_CA,
         Operation.CHANGE_TLS,
     }
 )
 
 FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
     # A restore needs a usable CA, so an expired one can be replaced. The rotation then waits for its restarts.
-    Emergency.ROLLBACK: frozenset(Operation) - {Operation.ROTATE, Operation.ROTATE_AGAIN},
-    Emergency.COPIED: frozenset(Operation) - {Operation.ROTATE, Operation.ROTATE_AGAIN},
+    Emergency.ROLLBACK: frozenset(Operation) - {Operation.ROTATE, Operation.REPLACE_CA, Operation.ROTATE_AGAIN},
+    Emergency.COPIED: frozenset(Operation) - {Operation.ROTATE, Operation.REPLACE_CA, Operation.ROTATE_AGAIN},
     Emergency.DATA_DIFFERS: _SPREADS_DAMAGE | {Operation.BACK_UP, Operation.STREAM},
     # A backup compares its source with another member, and one member may stay in doubt for days.
     Emergency.DATA_IN_DOUBT: _SPREADS_DAMAGE,
     # The restore would drop what a revert writes.
     Emergency.RESTORE_PREPARING: frozenset(
-        {Operation.ROTATE, Operation.REVERT, Operation.REBALANCE, Operation.CHANGE_TLS}
+        {Operation.ROTATE, Operation.REPLACE_CA, Operation.REVERT, Operation.REBALANCE, Operation.CHANGE_TLS}
     ),
     Emergency.RESTORE_STOPPED: frozenset(Operation),
     Emergency.RESTORE_STARTING: _NEEDS_A_CLUSTER | {Operation.REBALANCE, Operation.DELETE_CLAIM},
@@ -101,7 +103,7 @@ FORBIDDEN: Mapping[Emergency, frozenset[Operation]] = {
     # A cancellation must find the source as it was, so only the members and the leader change.
     Emergency.ADOPTION: frozenset(Operation)
     - {Operation.CHANGE_MEMBERS, Operation.REMOVE_FAILED, Operation.ADMINISTER}
-    - {Operation.ADMIT_CLIENTS, Operation.ADMIT_SUSPECT, Operation.ROTATE_AGAIN},
+    - {Operation.ADMIT_CLIENTS, Operation.ADMIT_SUSPECT, Operation.REPLACE_CA, Operation.ROTATE_AGAIN},
 }
 
 _OF_PHASE = {InPlacePhase.PREPARING: Emergency.RESTORE_PREPARING, InPlacePhase.STARTING: Emergency.RESTORE_STARTING}

@@ -135,5 +135,7 @@ def _has_failed(state: ClusterState, member: str) -> bool:
 def _of_rotation(state: ClusterState, step: ChangeCA) -> tuple[Operation, ...]:
     """A rotation whose new keys have expired can never finish, so another one may replace it."""
     ca = state.cas.intact.get(step.name)
-    is_unfinished = ca is None or (ca.rotation is not None and state.observed.at < ca.keys.expires_at)
+    if ca is not None and ca.keys.expires_at <= state.observed.at:
+        return (Operation.REPLACE_CA,)
+    is_unfinished = ca is None or ca.rotation is not None
     return Operation.ROTATE, *((Operation.ROTATE_AGAIN,) if is_unfinished else ())

@@ -5,8 +5,10 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_operator.resources.kinds import Kind
 from tests.simulation import rotations, tls_modes
 from tests.simulation.caches import cached
+from tests.simulation.scenario import NAMESPACE
 from tests.simulation.walk import expiry
 from tests.simulation.walk.cluster import new_cluster
 
@@ -111,5 +113,14 @@ def test_a_ca_expires_after_only_one_member_has_restarted_for_its_successor():
     expiry.issue_new_keys(cluster)
     cluster.until(lambda world: len({one.client_trust for one in world.etcd.processes.values()}) > 1)
     after([("expire", "own ca"), SETTLE], cluster)
+    assert "CAUnusable" in cluster.reasons
+    cluster.recover()
+
+
+@pytest.mark.parametrize("settings", [{"adopts": "three"}, {"ready": False}, {"ready": False, "from_backup": True}])
+def test_there_is_a_way_out_during_an_adoption_and_the_first_start(settings):
+    cluster = new_cluster(pace=6, **settings)
+    cluster.until(lambda world: world.server.find(Kind.SECRET, NAMESPACE, rotations.CLIENT_CA))
+    after([("expire", "all"), SETTLE], cluster)
     assert "CAUnusable" in cluster.reasons
     cluster.recover()

@@ -8,9 +8,11 @@ from etcd_operator.api.certificates import RotationStage
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.observation import Unknown
+from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
 from etcd_operator.plan.facts.ca import unusable_cas
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.ca import cas_of
+from etcd_operator.resources.ownership import CLUSTER_ID
 from etcd_operator.resources.trust import has_outdated_trust
 
 if TYPE_CHECKING:
@@ -36,11 +38,21 @@ def _advice(state: ClusterState, name: str) -> str:
         )
     if state.takeover.keeps_cas or state.record.in_place is not None:
         return "No CA can be replaced during a restore. Delete the EtcdRestore, and apply it again once the CA is valid"
+    if _is_unused(state):
+        return "The cluster has never had clients, so delete the EtcdCluster, and create it again with a valid CA"
     if name not in cas_of(state.identity, state.spec.tls).values():
         return "No member uses this CA yet. To continue, renew or rotate the CA"
     if state.spec.bootstrap.adopt is not None:  # the CRD rejects replicas: 0
         return "First renew or rotate the CA, and then delete the Pods of all members"
     return "Set replicas to 0, renew or rotate the CA, and start the members again"
+
+
+def _is_unused(state: ClusterState) -> bool:
+    """Return whether the first start hasn't finished. The objects must agree, because the status may be incomplete."""
+    record = state.record
+    has_started = record.restore is None and any(bootstrap_disabled(state, name) for name in record.voters)
+    has_data = any(CLUSTER_ID in claim.meta.labels for claim in state.observed.claims.values())
+    return bool(record.voters) and not (record.accepts_clients or has_started or has_data)
 
 
 def earlier_cas(state: ClusterState) -> str:

@@ -102,14 +102,15 @@ def _without_proof(state: ClusterState, name: str, ca: Authority) -> ChangeCA | 
     has_expired = ca.old_expires_at is not None and ca.old_expires_at <= now
     if has_expired and ca.stage is not None and ca.stage.number < Stage.SWITCHING.number:
         return _step(state, name, Move(Stage.SWITCHING), "the old certificate has expired, so the new one replaces it")
-    if (start := _start(state, name, ca)) and _may_start(state) and _is_free(state, ca, start):
+    if (start := _start(state, name, ca)) and _may_start(state, ca) and _is_free(state, ca, start):
         return _step(state, name, start, "starting a rotation")
     return renewal
 
 
-def _may_start(state: ClusterState) -> bool:
+def _may_start(state: ClusterState, ca: Authority) -> bool:
     """Return whether no restore runs, and no CA is gone or damaged. An expired one can only be replaced this way."""
-    is_allowed = state.record.accepts_clients and not hold(state, Operation.ROTATE)
+    needed = Operation.REPLACE_CA if ca.keys.expires_at <= state.observed.at else Operation.ROTATE
+    is_allowed = state.record.accepts_clients and not hold(state, needed)
     return is_allowed and unusable_cas(state).keys() <= state.cas.intact.keys()
 
 

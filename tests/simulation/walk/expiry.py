@@ -10,8 +10,10 @@ from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.ownership import CLUSTER_UID, owner_reference
 from tests.simulation import lockouts, own_certificates
+from tests.simulation.invariants import require
 from tests.simulation.kubernetes import merged, secret_data
 from tests.simulation.scenario import NAME, NAMESPACE
+from tests.simulation.walk import objects
 from tests.simulation.walk.actions import action
 
 _DAYS = {"certificates": 400, "own ca": 1100, "all": 4000}
@@ -21,9 +23,12 @@ _DAYS = {"certificates": 400, "own ca": 1100, "all": 4000}
 def expire(cluster, what):
     """The operator doesn't run until the members' certificates, the user's CA or all CAs have expired."""
     world = cluster.world
+    if what == "all" and world.etcd.source is not None and world.etcd.source.client_tls:
+        return False  # the simulated source can't renew its own certificates
     world.server.now += timedelta(days=_DAYS[what])
     world.restart_operator()
     cluster.neglected_until = world.server.now
+    return True
 
 
 @action("peer", "client")
@@ -87,6 +92,10 @@ def follow_runbook(cluster):
         "cancel"
     ):
         return True
+    if "never had clients" in advice:
+        require(world, not world.history.served, "S3: advises deleting a cluster that has had clients")
+        objects.delete_everything(cluster, claims=False)
+        return cluster.do("create cluster")
     if "replicas to 0" in advice and cluster.do("replicas", 0):
         cluster.settle(patiently=False)
     if renews := BlockReason.TLS_SECRET_UNUSABLE in cluster.reasons:
