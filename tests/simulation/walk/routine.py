@@ -62,7 +62,7 @@ class Routine:
         if self._may_be_down(world, status):
             return
         before = {each["type"]: each["status"] for each in world.status.get("conditions", ())}
-        if _one_restarts(world):
+        if _one_restarts(world) or actual_state(world).size == 2:  # on the way between one member and three
             del before["Degraded"]
         for each in status["conditions"]:
             is_lost = each["type"] in _HEALTHY and before.get(each["type"]) == _HEALTHY[each["type"]] != each["status"]

@@ -44,6 +44,9 @@ _STOP_EVERYTHING = {
 }
 """These blockers say themselves that nothing else happens."""
 
+_LOCKED_OUT = ("change the members", BlockReason.CA_UNUSABLE)
+"""The blocker that replaces NoQuorum if an earlier CA is the likely cause."""
+
 
 def saved_by(world, call):
     """Return the status of the EtcdCluster that the call saves from current reads; None for any other call."""
@@ -114,6 +117,8 @@ def says_what_waits(world):
     for body in truth.open_restores(world):
         require(world, bool(body.get("status", {}).get("message")), "S2: an EtcdRestore waits without a message")
     reasons = {blocker["reason"] for blocker in status["plan"]["blocked"]}
+    if any((each["action"], each["reason"]) == _LOCKED_OUT for each in status["plan"]["blocked"]):
+        reasons.add(BlockReason.NO_QUORUM)
     if reasons & _STOP_EVERYTHING or world.record.is_fenced or not world.bootstrapped:
         return
     if world.record.is_guest:
