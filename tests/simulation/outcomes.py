@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.cluster import ClusterSpec
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.quorum import quorum
-from etcd_operator.etcd.versions import NEWEST, READS_NONE_OF_3_5, parse_version
+from etcd_operator.etcd.versions import NEWEST, parse_version
 from etcd_operator.observe.parse import SELECTED_NODE
 from etcd_operator.record import read_record
 from etcd_operator.resources.kinds import Kind
@@ -24,6 +24,7 @@ from tests.simulation.actual_state import actual_state
 from tests.simulation.invariants import changed_settings, require
 from tests.simulation.kubernetes import secret_data
 from tests.simulation.scenario import NAME, NAMESPACE
+from tests.simulation.start import rejects_old_entries
 from tests.simulation.streamer import streams
 
 if TYPE_CHECKING:
@@ -215,7 +216,7 @@ def version_needed_to_start(world: World) -> str | None:
     readable = world.etcd.stored.keys() - world.etcd.damaged.keys()
     stored = [world.etcd.stored[uid] for name in world.members if (uid := claims.get(name)) in readable]
     accepted, needed = parse_version(record.target_version), max((data.log.version for data in stored), default=0)
-    unread = accepted >= READS_NONE_OF_3_5 and any(data.has_old_entries for data in stored)
+    unread = rejects_old_entries(accepted) and any(data.has_old_entries for data in stored)
     if needed <= accepted.minor and not unread:
         return None
     needed = needed or min(NEWEST)

@@ -86,7 +86,7 @@ def _rolled(
 _FIRST = snapshots(5000, when=triggers.receives_traffic(3))
 
 
-_UP = (version("3.6.18", when=triggers.receives_traffic(3)), version("3.7.5", when=triggers.settled))
+_UP = (version("3.6.18", when=triggers.receives_traffic(3)), version("3.7.3", when=triggers.settled))
 
 ALL = (
     _rolled("upgrade from 3.6 to 3.7", version("3.7.5", when=triggers.receives_traffic(3))),
@@ -134,7 +134,7 @@ ALL = (
     ),
     _rolled(
         "created with 3.5, changed to 3.7 once etcd runs",
-        version("3.7.5", when=triggers.running(1)),
+        version("3.7.3", when=triggers.running(1)),
         initial_version="3.5.37",
         end=outcomes.best_possible,
     ),

@@ -22,13 +22,18 @@ TOO_OLD = Exit(1, "invalid downgrade; server version is lower than determined cl
 """How a version exits on data that is stored for a newer one."""
 
 
+def rejects_old_entries(version: Version) -> bool:
+    """Return whether this release exits on a log entry of 3.5. From 3.7.4 on, etcd skips such entries."""
+    return Version(3, 7, 0) <= version < Version(3, 7, 4)
+
+
 def create_process(launch: Launch, data: DataDirectory | None) -> Process | Exit:
     """Return the process with its data. Without data it only has a name, until `first_data` returns the rest."""
     flags = launch.flags
     if "ETCD_INITIAL_CLUSTER" in launch.environment and "initial-cluster" in flags:
         return Exit(1, 'conflicting environment variable "ETCD_INITIAL_CLUSTER" is shadowed by a flag')
     version = parse_version(launch.version)
-    if data is not None and data.has_old_entries and version >= Version(3, 7, 0):
+    if data is not None and data.has_old_entries and rejects_old_entries(version):
         return UNREADABLE
     if data is not None and data.log.version > version.minor:
         return TOO_OLD
