@@ -290,7 +290,10 @@ IN_THE_WALK = (
     ),
     (
         Mutation(
-            "plan/holds.py", "an expired CA waits for a TLS change", " and not state.cas.due(state.observed.at)", ""
+            "plan/facts/ca.py",
+            "an expired CA waits for a TLS change",
+            "name in state.cas.due(state.observed.at)",
+            "False",
         ),
         (("tls", "plain peers"), ("wait", 4), ("expire", "all")),
         "L3",
