@@ -110,6 +110,11 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 253
+                readOriginals:
+                  description: |-
+                    If true, the store is read-only, and shows the first version of each object in a versioned bucket,
+                    even if it was deleted or overwritten. A restore from it has to name a backup or a target.
+                  type: boolean
                 encryption:
                   description: Encrypts the backups before they are uploaded. By default, backups aren't encrypted.
                   type: object

@@ -1648,6 +1648,7 @@ spec:
                       properties:
                         name: {type: string, description: The name of the EtcdBackup.}
                         time: {type: string, format: date-time, description: When the upload finished.}
+                        lockedUntil: {type: string, format: date-time, description: "Until when Object Lock protects the backup, if the store reports that."}
                     lastTested: *lastBackup
                     continuous:
                       description: What the change stream can restore.

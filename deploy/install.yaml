@@ -178,6 +178,7 @@ spec:
                           keys: {type: integer, format: int64, description: The number of keys that the last restore test found.}
                     earlierClusterCount: {type: integer, format: int64, description: The total number of earlier clusters that have backups in the store.}
                     lost: {type: array, items: {type: string}, description: "Backups that were deleted, modified or archived."}
+                    lockedUntil: {type: string, format: date-time, description: "Until when Object Lock protects this backup, if the store reports that."}
                     outdatedTest: {type: string, description: Why the last restore test is no longer valid.}
                     otherKeys: {type: integer, format: int64, description: The number of backups that aren't encrypted for any of this backup's recipients.}
                     pruneWarnings: {type: array, items: {type: string}, description: "What pruning skipped, and why."}
@@ -315,6 +316,11 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 253
+                readOriginals:
+                  description: |-
+                    If true, the store is read-only, and shows the first version of each object in a versioned bucket,
+                    even if it was deleted or overwritten. A restore from it has to name a backup or a target.
+                  type: boolean
                 encryption:
                   description: Encrypts the backups before they are uploaded. By default, backups aren't encrypted.
                   type: object
@@ -1985,6 +1991,7 @@ spec:
                       properties:
                         name: {type: string, description: The name of the EtcdBackup.}
                         time: {type: string, format: date-time, description: When the upload finished.}
+                        lockedUntil: {type: string, format: date-time, description: "Until when Object Lock protects the backup, if the store reports that."}
                     lastTested: *lastBackup
                     continuous:
                       description: What the change stream can restore.

@@ -59,6 +59,14 @@ class ArchivedError(RejectedError):
     """The object is in an archive, from which the store must restore it first."""
 
 
+class LockedError(RejectedError):
+    """The bucket's retention policy keeps the object from being replaced or deleted."""
+
+
+class DeniedError(RejectedError):
+    """The credentials don't allow the request, or have expired."""
+
+
 class NotFoundError(BackupError):
     """The store has answered that there is no such backup."""
 

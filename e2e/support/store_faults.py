@@ -107,6 +107,8 @@ def operation_of(method: str, target: str) -> str:
     query = parse_qs(url.query, keep_blank_values=True)
     if method == "GET" and "list-type" in query:
         return "ListObjects"
+    if "versions" in query:
+        return "ListObjectVersions"
     if "uploads" in query:
         return "CreateMultipartUpload" if method == "POST" else "ListMultipartUploads"
     if "uploadId" in query:

@@ -29,6 +29,7 @@ _ACTIONS = {
     **dict.fromkeys(_READS, "s3:GetObject"),
     **dict.fromkeys((*_WRITES, "CreateMultipartUpload", "UploadPart"), "s3:PutObject"),
     "ListObjects": "s3:ListBucket",
+    "ListObjectVersions": "s3:ListBucketVersions",
     "ListMultipartUploads": "s3:ListBucketMultipartUploads",
     "DeleteObject": "s3:DeleteObject",
     "AbortMultipartUpload": "s3:AbortMultipartUpload",
@@ -54,6 +55,23 @@ class Profile:
     def refusal(self, request: Request) -> Refusal | None:
         """Return the status, code and message with which the store refuses a request; None if it doesn't."""
         return self.unreadable.get(request.key) if request.operation == "GetObject" else None
+
+
+class Denying(Profile):
+    """A key that has lost all its permissions."""
+
+    def refusal(self, request: Request) -> Refusal | None:  # noqa: ARG002
+        """See `Profile`."""
+        return _DENIED
+
+
+class WriteOnce(Profile):
+    """Refuses to replace or delete an object, as a bucket of Google does with a retention policy."""
+
+    def refusal(self, request: Request) -> Refusal | None:
+        """See `Profile`."""
+        is_change = request.operation in (*_WRITES, "DeleteObject") and self.exists(request.key)
+        return (403, "RetentionPolicyNotMet", "The object is retained.") if is_change else None
 
 
 class Aws(Profile):

@@ -35,3 +35,5 @@ class ErrorCode(StrEnum):
     NO_HASH = "NoHash"
     COMPACTED = "Compacted"
     GAP = "Gap"
+    DELETED = "Deleted"
+    NO_TARGET = "NoTarget"

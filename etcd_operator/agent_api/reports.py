@@ -151,6 +151,7 @@ class Audit:
     warnings: tuple[str, ...] = ()
     expiring: int = 0
     unneeded: str | None = None
+    locked_until: str = ""
 
     @classmethod
     def parse(cls, document: Any) -> Self:
@@ -163,6 +164,7 @@ class Audit:
             lost=texts_at(audit, "lost"),
             lost_count=field_at(audit, "lostCount", int),
             verified_at=time_at(audit, "verifiedCreatedAt") if audit.get("verifiedCreatedAt") else "",
+            locked_until=time_at(audit, "lockedUntil") if audit.get("lockedUntil") else "",
             other_keys=field_at(audit, "otherKeys", int),
             warnings=texts_at(document, "warnings"),
             expiring=field_at(document, "expiring", int, 0),

@@ -104,6 +104,7 @@ class StoreSpec:
     service_account_name: str | None
     ca_secret_name: str | None
     recipients: tuple[str, ...]
+    read_originals: bool = False
 
     @property
     def location(self) -> str:
@@ -125,6 +126,7 @@ class StoreSpec:
             service_account_name=spec.get("serviceAccountName"),
             ca_secret_name=spec.get("caSecretName"),
             recipients=tuple(spec.get("encryption", {}).get("recipients", ())),
+            read_originals=spec.get("readOriginals", False),
         )
 
 

@@ -23,6 +23,7 @@ class StoreCheck:
     prune_warnings: tuple[str, ...] = ()
     expiring: int = 0
     retention: Mapping[str, int] | None = None
+    locked_until: str = ""
 
     @classmethod
     def parse(cls, status: Mapping[str, Any]) -> Self:
@@ -37,5 +38,6 @@ class StoreCheck:
             other_keys=status.get("otherKeys", 0),
             prune_warnings=tuple(status.get("pruneWarnings", ())),
             expiring=status.get("expiring", 0),
+            locked_until=status.get("lockedUntil", ""),
             retention=status.get("retention"),
         )

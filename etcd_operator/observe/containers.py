@@ -31,6 +31,11 @@ REMEDIES: dict[str, str] = {
     ErrorCode.NAME_TAKEN: "create an EtcdBackup with another name",
     ErrorCode.COMPACTED: "to use the cluster's backups, create an EtcdRevert with backup.storeName",
     ErrorCode.GAP: "to accept that, create an EtcdRevert with that revision in acceptGapUntil",
+    ErrorCode.DELETED: (
+        "to restore them, use a second EtcdBackupStore with readOriginals: true, and name a backup or a target. To "
+        "start a new cluster without that data, add the UID to bootstrap.replaces"
+    ),
+    ErrorCode.NO_TARGET: "set a target, or set path to one backup",
     ErrorCode.NO_HASH: "to restore it anyway, set skipHashCheck to true, next to its path",
 }
 """What to do about each error code, with the fields from which the operator sets the agent's options."""

@@ -24,6 +24,8 @@ LOST_NODE = [
 ]
 """Tolerations."""
 
+CREDENTIALS = ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
+
 _DISK = "ephemeral-storage"
 _LOGS_MEBIBYTES = 160
 """For the containers' logs, and for the two files of 64 MB with which etcd's log starts."""
@@ -128,10 +130,12 @@ def _location(store: StoreSpec) -> Iterator[str]:
         yield "--s3-path-style" if store.force_path_style else "--s3-virtual-host"
     if store.ca_secret_name is not None:
         yield f"--s3-ca={_CA}/{CA_BUNDLE}"
+    if store.read_originals:
+        yield "--read-originals"
 
 
 def _credentials(store: StoreSpec) -> Iterator[Json]:
     if store.credentials_secret_name is not None:
-        for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"):
+        for name in CREDENTIALS:
             key = {"name": store.credentials_secret_name, "key": name, "optional": name == "AWS_SESSION_TOKEN"}
             yield {"name": name, "valueFrom": {"secretKeyRef": key}}

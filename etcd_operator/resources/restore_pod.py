@@ -89,7 +89,13 @@ def find_pod(
     """Return the Pod that finds the backup at `path` or the newest one below it, and the revision of the target."""
     # Only the change stream needs the private key this early. With `ifMissing: StartEmpty`, it may not exist yet.
     key, mounts, volumes = _private_key(settings.identity_secret_name if settings.target else None)
-    arguments = ("describe", path, *_target(settings.target), *key)
+    arguments = (
+        "describe",
+        path,
+        *_target(settings.target),
+        *key,
+        *(f"--replaces={uid}" for uid in spec.bootstrap.replaces),
+    )
     find = agent_container(FIND, arguments, store, agent, resources=_resources(spec), mounts=mounts)
     pod = {
         **agent_pod(spec.pod, store, agent.pull_secrets),

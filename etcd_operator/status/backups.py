@@ -51,6 +51,7 @@ class BackupHealth:
         named = {"last": self.last, "lastTested": self.last_tested}
         return self.outlook.to_json() | {
             name: {"name": backup.meta.name, "time": timestamp(backup.saved_at)}
+            | ({"lockedUntil": backup.check.locked_until} if backup.check and backup.check.locked_until else {})
             for name, backup in named.items()
             if backup is not None and backup.saved_at is not None
         }

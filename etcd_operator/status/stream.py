@@ -6,6 +6,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_operator.agent_api.stream import NeedReason
+from etcd_operator.api.backup import StoreSpec
 from etcd_operator.api.conditions import Reason
 from etcd_operator.api.times import duration_text
 from etcd_operator.observation import Unknown
@@ -55,6 +56,8 @@ def _stopped(observed: Observation, record: MembershipRecord) -> str:
         return f"The change stream is stopped: {emergency.value}."
     if not record.accepts_clients:
         return "The change stream starts when the cluster has started."
+    if isinstance(observed.backup_store, StoreSpec) and observed.backup_store.read_originals:
+        return "The EtcdBackupStore of backup.storeName has readOriginals, so it is read-only. Name another store."
     return "The EtcdBackupStore of backup.storeName doesn't exist." if observed.backup_store is None else ""
 
 

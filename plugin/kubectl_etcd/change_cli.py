@@ -190,10 +190,12 @@ def _source_flag(flags: dict[str, Any]) -> str | None:
     sources = stream + backup + flags["from_volumes"] + flags["undo"] + flags["newest"]
     if sources > 1 or (flags["before"] and flags["from_backup"] not in {None, _NEWEST}):
         raise click.UsageError(f"choose one source: {_SOURCES}")
-    if not backup and (
-        flags["store"] or (flags["identity_secret"] and not stream and not flags["newest"]) or flags["skip_hash_check"]
-    ):
-        raise click.UsageError("--store, --identity-secret and --skip-hash-check need --from-backup or --before")
+    if flags["skip_hash_check"] and not backup:
+        raise click.UsageError("--skip-hash-check needs --from-backup or --before")
+    if not (backup or stream) and (flags["store"] or (flags["identity_secret"] and not flags["newest"])):
+        raise click.UsageError(
+            "--store and --identity-secret need --from-backup, --before or a moment such as --to-time"
+        )
     if flags["claim"] and not (flags["from_volumes"] or flags["undo"]):
         raise click.UsageError("--claim needs --from-volumes or --undo")
     if (flags["cluster_id"] and not flags["from_volumes"]) or (flags["cluster_uid"] and not stream):

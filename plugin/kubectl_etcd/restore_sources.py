@@ -136,17 +136,23 @@ def _of_backup(known: Copies, backup: Json, store: str | None) -> Source:
 def _stream(known: Copies, wanted: Wanted) -> Source:
     found, cluster, target = known.assessment, known.evidence.cluster, wanted.target
     streams.check_past(target, known.now)
-    if cluster.spec.backup is None:
-        raise PluginError(f"{known.name} has no spec.backup, so the store of its change stream is unknown")
+    store = wanted.store or (cluster.spec.backup and cluster.spec.backup.store_name)
+    if not store:
+        raise PluginError(f"{known.name} has no spec.backup. Name the store of its change stream with --store")
     seconds, users = _estimate(_BACKUP_SECONDS, known.size), "with the users and roles of the backup before it"
-    if target == RestoreTarget() and wanted.cluster_uid is None and (option := found.options.get(Way.STREAM)):
+    if (
+        target == RestoreTarget()
+        and not (wanted.cluster_uid or wanted.store)
+        and (option := found.options.get(Way.STREAM))
+    ):
         end = RestoreTarget.parse(option.source["backup"]["target"])
         return Source("from-stream", option.source, f"the change stream up to {end}, {users}", option.loss, seconds)
-    path = folder_of(cluster, wanted.cluster_uid) if wanted.cluster_uid else _stream_path(known, target)
+    if wanted.cluster_uid or wanted.store:  # the status has no windows of those
+        path = folder_of(cluster, wanted.cluster_uid or "").rstrip("/")
+    else:
+        path = _stream_path(known, target)
     until = {"time": str(target)} if target.time else {"revision": target.revision} if target.revision else None
-    spec = {
-        "backup": {"target": {"storeName": cluster.spec.backup.store_name, "path": path, **(until or {"latest": True})}}
-    }
+    spec = {"backup": {"target": {"storeName": store, "path": path, **(until or {"latest": True})}}}
     copy = Copy(Medium.STREAM, path, found.history.cluster_id, target.revision or 0, target.revision)
     first = 0 if cluster.record.restore is None else cluster.record.restore.new_revision
     if until is None or (target.revision and (target.revision < first or cluster.meta.uid not in path)):

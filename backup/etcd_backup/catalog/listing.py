@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING
 from etcd_backup.catalog.history import histories, replaced_ids
 from etcd_backup.catalog.lineage import concurrent, lineage
 from etcd_backup.errors import ArchivedError, DamagedError, NotFoundError, RefusedError, RejectedError, StoreError
-from etcd_backup.formats.layout import MANIFEST, RESTORE_TEST, BackupPath, split_key
+from etcd_backup.formats.layout import MANIFEST, RESTORE_TEST, BackupPath, split_key, split_number
 from etcd_backup.formats.manifest import Manifest, RestoreTest, read_manifest, read_restore_test
+from etcd_backup.store import successors
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -78,7 +79,7 @@ def read_catalog(store: Store, path: str = "") -> tuple[tuple[Backup, ...], List
     """
     listing = store.list(path)
     files: dict[BackupPath, dict[str, StoredObject]] = {}
-    for item in listing.objects:
+    for item in sorted(listing.objects, key=lambda each: split_number(each.key)[1]):
         if found := split_key(item.key):
             files.setdefault(found[0], {})[found[1]] = item
     complete = [(path, objects) for path, objects in files.items() if MANIFEST in objects]
@@ -245,14 +246,18 @@ def _read(store: Store, path: BackupPath, objects: dict[str, StoredObject]) -> B
         problem = f"its data object has {data.size} bytes instead of {manifest.data.size}"
     backup = replace(backup, manifest=manifest, problem=problem)
     try:
-        return replace(backup, test=read_test(store, manifest)) if RESTORE_TEST in objects else backup
+        return (
+            replace(backup, test=read_test(store, manifest, objects[RESTORE_TEST].key))
+            if RESTORE_TEST in objects
+            else backup
+        )
     except StoreError as error:
         return replace(backup, unreadable=error)
 
 
-def read_test(store: Store, manifest: Manifest) -> RestoreTest | None:
+def read_test(store: Store, manifest: Manifest, key: str = "") -> RestoreTest | None:
     """The result for the very data that the manifest names; one that can't be parsed proves nothing."""
-    content = store.get(manifest.path.key(RESTORE_TEST))
+    content = store.get(key) if key else successors.read(store, manifest.path.key(RESTORE_TEST))
     try:
         test = None if content is None else read_restore_test(content, manifest.path)
     except DamagedError:

@@ -14,6 +14,7 @@ from etcd_backup.catalog.listing import State
 from etcd_backup.errors import RejectedError
 from etcd_backup.formats.segment import SECOND, Name, nanoseconds, parse_name, time_text
 from etcd_backup.formats.timeline import TEST_RESULT, TIMELINES, StreamPath, Timeline, described_id, read_timeline
+from etcd_backup.store import successors
 from etcd_operator.agent_api import reports
 from etcd_operator.agent_api.stream import StreamTest
 from etcd_operator.agent_api.untrusted import json_object
@@ -174,7 +175,7 @@ def began(backup: Manifest) -> int:
 
 def read_test_result(store: Store, path: StreamPath) -> StreamTest | None:
     """Return the last test of a stream; one that can't be parsed proves nothing."""
-    content = store.get(path.key(TEST_RESULT)) or b""
+    content = successors.read(store, path.key(TEST_RESULT)) or b""
     return reports.read(StreamTest.parse, json_object(content.decode(errors="replace")))
 
 

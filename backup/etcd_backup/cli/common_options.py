@@ -18,6 +18,7 @@ from etcd_backup.errors import (
     EtcdError,
     InputError,
 )
+from etcd_backup.store.originals import Originals
 from etcd_backup.store.s3 import Store
 
 if TYPE_CHECKING:
@@ -35,6 +36,7 @@ def with_store(function: Callable[..., None], *, required: bool = True) -> Any:
     def run(console: Console, **values: Any) -> None:
         names = ("s3_endpoint", "s3_region", "s3_path_style", "s3_ca")
         endpoint, region, path_style, ca_file = (values.pop(name) for name in names)
+        kind = Originals if values.pop("read_originals", False) else Store
         if values["store"] is None:
             function(console, **values)
             return
@@ -42,7 +44,7 @@ def with_store(function: Callable[..., None], *, required: bool = True) -> Any:
             values.pop("store"), endpoint=endpoint, region=region, path_style=path_style, ca_file=ca_file
         )
         limit = options.duration(values["timeout"]).total_seconds() if "timeout" in values else math.inf
-        function(console, store=Store(location, deadline=time.monotonic() + limit), **values)
+        function(console, store=kind(location, deadline=time.monotonic() + limit), **values)
 
     add = combined(
         click.option(
@@ -64,9 +66,15 @@ def with_store(function: Callable[..., None], *, required: bool = True) -> Any:
     return add(run)
 
 
+ORIGINALS_OPTION = click.option(
+    "--read-originals", is_flag=True, help="Read each object's first version, even if it was deleted or overwritten."
+)
+"""For the commands that only read the store."""
+
+
 def with_optional_store(function: Callable[..., None]) -> Any:
-    """As `with_store`, but the store is None without --store."""
-    return with_store(function, required=False)
+    """As `with_store`, but the store is only read, and is None without --store."""
+    return with_store(ORIGINALS_OPTION(function), required=False)
 
 
 def with_etcd(function: Callable[..., None]) -> Any:

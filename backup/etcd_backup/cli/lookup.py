@@ -4,15 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from etcd_backup.catalog.deleted import why_missing
 from etcd_backup.catalog.listing import Backup, State, find, not_replaced
 from etcd_backup.catalog.targets import LATEST, Wanted, resolve
 from etcd_backup.errors import (
     DamagedError,
+    InputError,
     NotFoundError,
     RefusedError,
     UnreachableError,
 )
-from etcd_backup.formats.layout import checked_key, checked_path
+from etcd_backup.formats.layout import RESTORE_TEST, checked_key, checked_path
+from etcd_backup.store.originals import Originals
+from etcd_operator.agent_api.errors import ErrorCode
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -53,12 +57,34 @@ def _chosen_of_all(
 
 
 def resolved(
-    console: Console, store: Store, path: str, wanted: Wanted | None, identities: Sequence[Any]
+    console: Console,
+    store: Store,
+    path: str,
+    wanted: Wanted | None,
+    identities: Sequence[Any],
+    replaced: Sequence[str] = (),
 ) -> tuple[Backup | SnapshotFile, Resolved | None]:
     """The backup or the snapshot file that a path means; raises NotFoundError if there is neither.
 
-    With it comes the way from that backup to the target, or None if no change stream is applied.
+    With it comes the way from that backup to the target, or None if no change stream is applied. Deleted backups
+    of the `replaced` UIDs don't count.
     """
+    try:
+        found, target = _resolved(console, store, path, wanted, identities)
+    except NotFoundError:
+        raise why_missing(store, _key(path), replaced) from None
+    if isinstance(store, Originals) and isinstance(found, Backup):
+        if wanted is None and str(found.path) != _key(path):
+            cause = "whoever deleted the backups may also have added forged ones, so the newest isn't chosen by default"
+            raise InputError(cause, "name a backup by its whole path, or add --to-time", ErrorCode.NO_TARGET)
+        if store.was_replaced(found.path.key(RESTORE_TEST)):
+            console.note(f"Warning: the restore test of {found.path} was replaced later, perhaps by one that failed")
+    return found, target
+
+
+def _resolved(
+    console: Console, store: Store, path: str, wanted: Wanted | None, identities: Sequence[Any]
+) -> tuple[Backup | SnapshotFile, Resolved | None]:
     found, backups = _backup_or_file(console, store, path, any_uid=wanted not in (None, LATEST))
     if not isinstance(found, Backup):
         if wanted is not None and wanted.revision != found.to_json()["manifest"]["snapshot"]["revision"]:

@@ -81,6 +81,7 @@ def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run:
         "leftovers": list(pruned.leftovers),
         "unfinishedUploads": list(pruned.uploads),
         "deletedSegments": pruned.segments,
+        "locked": pruned.locked,
         "kept": list(pruned.kept),
         "warnings": list(pruned.warnings),
     }
@@ -89,6 +90,7 @@ def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run:
     verb = "Would delete" if dry_run else "Deleted"
     lines = [f"{verb} {found}" for found in (*pruned.backups, *pruned.leftovers, *pruned.uploads)]
     lines += [f"{verb} {pruned.segments} segments of the change stream"] if pruned.segments else []
+    lines += [f"Still locked by the bucket, and deleted later: {pruned.locked}"] if pruned.locked else []
     lines += [f"Expired, and deleted in a few hours: {found}" for found in pruned.expired]
     console.result(document, "\n".join([*lines, f"Backups kept: {len(pruned.kept)}"]))
 

@@ -10,7 +10,14 @@ import click
 from etcd_backup.catalog.listing import Backup, read_catalog, require_any_manifest
 from etcd_backup.cli import options
 from etcd_backup.cli.command import combined, command, timeout_option
-from etcd_backup.cli.common_options import IDENTITY_OPTION, TARGET_OPTIONS, identities_in, wanted_in, with_store
+from etcd_backup.cli.common_options import (
+    IDENTITY_OPTION,
+    ORIGINALS_OPTION,
+    TARGET_OPTIONS,
+    identities_in,
+    wanted_in,
+    with_store,
+)
 from etcd_backup.cli.console import Console, size, table
 from etcd_backup.cli.lookup import folder_of, readable, resolved
 from etcd_backup.cli.results import document_of
@@ -26,6 +33,7 @@ if TYPE_CHECKING:
 
 @command
 @with_store
+@ORIGINALS_OPTION
 @click.argument("path", default="")
 @click.option("--streams/--no-streams", default=True, help="Also list change streams, which reads all their names.")
 def list_(console: Console, store: Store, path: str, *, streams: bool) -> None:
@@ -53,11 +61,15 @@ def list_(console: Console, store: Store, path: str, *, streams: bool) -> None:
 
 @command
 @with_store
+@ORIGINALS_OPTION
 @click.argument("path")
 @combined(TARGET_OPTIONS, IDENTITY_OPTION, timeout_option("1h"))
+@click.option("--replaces", multiple=True, metavar="UID", help="Ignore the deleted backups of this earlier cluster.")
 def describe(console: Console, store: Store, path: str, **values: Any) -> None:
     """Show all that is known about one backup, or about the base and the revision of a target."""
-    found, target = resolved(console, store, path, wanted_in(values), identities_in(values["identity"]))
+    found, target = resolved(
+        console, store, path, wanted_in(values), identities_in(values["identity"]), values["replaces"]
+    )
     if isinstance(found, Backup) and found.unreadable is not None:  # its restore test may have failed
         raise found.unreadable
     document = {**document_of(found), "skipped": found.skipped} if isinstance(found, Backup) else found.to_json()
@@ -67,6 +79,7 @@ def describe(console: Console, store: Store, path: str, **values: Any) -> None:
 
 @command
 @with_store
+@ORIGINALS_OPTION
 @click.argument("path")
 @click.argument("file", type=click.Path(allow_dash=True, readable=False))
 @combined(

@@ -15,9 +15,11 @@ from etcd_backup.catalog.listing import (
     read_catalog,
     unrelated_uids,
 )
+from etcd_backup.commands.data_check import changed
 from etcd_backup.errors import BackupError, DamagedError, RejectedError, StoreError
-from etcd_backup.formats.layout import EXPIRED, MANIFEST, RESTORE_TEST
+from etcd_backup.formats.layout import EXPIRED, RESTORE_TEST
 from etcd_backup.formats.manifest import write_time
+from etcd_backup.store import successors
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -41,7 +43,7 @@ class Audit:
     `problem` is why the cluster's path doesn't mean the new backup. `earlier` has the backups of each other cluster
     that makes the path ambiguous. `lost` says of each backup that can't be relied on why. `verified` is the time of the
     newest one that has passed a test, is intact, and has the recipients of the new one. `other_keys` counts the
-    encrypted ones that have none of these recipients.
+    encrypted ones that have none of these recipients. Object Lock protects the new one until `locked_until`.
     """
 
     problem: str
@@ -49,6 +51,7 @@ class Audit:
     lost: tuple[str, ...] = ()
     verified: datetime | None = None
     other_keys: int = 0
+    locked_until: datetime | None = None
 
     def to_json(self) -> dict[str, Any]:
         """The audit as a JSON object."""
@@ -60,7 +63,7 @@ class Audit:
             "lostCount": len(self.lost),
             "verifiedCreatedAt": self.verified and write_time(self.verified),
             "otherKeys": self.other_keys,
-        }
+        } | ({"lockedUntil": write_time(self.locked_until)} if self.locked_until else {})
 
 
 def audit(store: Store, path: BackupPath) -> Audit:
@@ -70,10 +73,13 @@ def audit(store: Store, path: BackupPath) -> Audit:
     """
     backups, listing = read_catalog(store, path.cluster)
     named = [each for each in backups if each.path.cluster == path.cluster]
-    written = {item.key: item.modified for item in listing.objects}
-    own = [each for each in named if each.path.uid == path.uid and each.path.key(EXPIRED) not in written]
+    written = successors.newest(listing.objects)
+    marks = {key for key, item in written.items() if not item.size}
+    own = [each for each in named if each.path.uid == path.uid and each.path.key(EXPIRED) not in marks]
     refusals = _refusals(store, own[:_PROBED])
-    lost = _losses(own, written, refusals)
+    lost = _losses(own, refusals)
+    readable = [each for each in own[:_PROBED] if each.path not in lost]
+    lost |= dict.fromkeys(changed(store, readable, written), "its data was written again, with other content")
     sound = _newest([each for each in own if each.path not in lost], State.VERIFIED)
     for backup in own:
         may_be_last_tested = backup.path.key(RESTORE_TEST) in written and (not sound or backup.may_be_newer_than(sound))
@@ -84,7 +90,7 @@ def audit(store: Store, path: BackupPath) -> Audit:
     if new is None:
         return Audit(f"the store doesn't return the manifest of {path}")
     intact = [(each.state, each.manifest) for each in not_replaced(own) if each.manifest and each.path not in lost]
-    keys = _keys(new)
+    keys, data = _keys(new), None if path in lost else store.stat(path.key(new.data.file))
     tested = (each.created for state, each in intact if state is State.VERIFIED and _keys(each) == keys)
     others = unrelated_uids(path.uid, named) | concurrent_uids(path.uid, named)
     newest_first = dict.fromkeys(each.path.uid for each in named if each.path.uid in others)
@@ -92,6 +98,7 @@ def audit(store: Store, path: BackupPath) -> Audit:
         problem=f"{path}: {lost[path]}" if path in lost else _problem(backups, new),
         earlier=tuple(tuple(each for each in named if each.path.uid == uid) for uid in newest_first),
         lost=tuple(f"{each.name}: {why}" for each, why in lost.items()),
+        locked_until=None if data is None else data.locked_until,
         verified=max(tested, default=None),
         other_keys=sum(
             bool(each.manifest and each.manifest.recipients and not keys & _keys(each.manifest)) for each in own
@@ -111,11 +118,9 @@ def _problem(backups: Sequence[Backup], new: Manifest) -> str:
     return f"{new.path.cluster} means {chosen.path}, not {new.path}"
 
 
-def _losses(
-    backups: Sequence[Backup], written: Mapping[str, datetime], refusals: Mapping[BackupPath, BackupError]
-) -> dict[BackupPath, str]:
+def _losses(backups: Sequence[Backup], refusals: Mapping[BackupPath, BackupError]) -> dict[BackupPath, str]:
     causes = {path: error.cause for path, error in refusals.items()}
-    found = {each.path: _change(each, written) or causes.get(each.path, "") for each in backups}
+    found = {each.path: _change(each) or causes.get(each.path, "") for each in backups}
     return {path: why for path, why in found.items() if why}
 
 
@@ -137,7 +142,7 @@ def _is_unanswered(error: BackupError) -> bool:
     return isinstance(error, StoreError) and not isinstance(error, RejectedError)
 
 
-def _change(backup: Backup, written: Mapping[str, datetime]) -> str:
+def _change(backup: Backup) -> str:
     """Return what the listing and the manifest show; empty if the backup is as it was."""
     if backup.unreadable is not None:
         return backup.unreadable.cause
@@ -145,9 +150,7 @@ def _change(backup: Backup, written: Mapping[str, datetime]) -> str:
         return backup.problem or ""
     if backup.test is not None and not backup.test.passed:
         return f"its restore test failed: {backup.test.message}"
-    checked = max(written[key] for name in (MANIFEST, RESTORE_TEST) if (key := backup.path.key(name)) in written)
-    is_newer = written[backup.path.key(backup.manifest.data.file)] > checked
-    return "its data was written again after it was checked" if is_newer else ""
+    return ""
 
 
 def _refusal(store: Store, backup: Backup) -> BackupError | None:

@@ -11,10 +11,11 @@ from etcd_backup.catalog.retention import Policy, expired
 from etcd_backup.catalog.stream_retention import StreamPlan, plan_stream
 from etcd_backup.catalog.streams import scan_segments, timelines_if_allowed
 from etcd_backup.commands.streams import delete_segments
-from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, RejectedError, StoreError
-from etcd_backup.formats.layout import EXPIRED, MANIFEST, RESTORE_TEST, BackupPath, split_key
+from etcd_backup.errors import DamagedError, LockedError, NotFoundError, RefusedError, RejectedError, StoreError
+from etcd_backup.formats.layout import EXPIRED, MANIFEST, NOTES, RESTORE_TEST, BackupPath, split_key
 from etcd_backup.formats.manifest import read_manifest
 from etcd_backup.formats.timeline import StreamPath
+from etcd_backup.store import successors
 from etcd_operator.agent_api.retention import GRACE_HOURS
 
 if TYPE_CHECKING:
@@ -34,6 +35,7 @@ class Pruned:
 
     `expired` are backups that will be deleted later. `kept` are the names of those that stay, newest first.
     `warnings` say what was left alone because the store doesn't show it. `segments` counts those of the stream.
+    `locked` counts the backups and other objects that the bucket's retention policy still protects.
     """
 
     backups: tuple[BackupPath, ...]
@@ -43,6 +45,7 @@ class Pruned:
     kept: tuple[str, ...]
     warnings: tuple[str, ...] = ()
     segments: int = 0
+    locked: int = 0
 
 
 def prune(
@@ -77,14 +80,12 @@ def prune(
     unreadable = {backup.path for backup in backups if backup.unreadable}  # each may be the newest verified one
     doubtful = _doubtful(backups)
     unneeded = [] if doubtful else [backup for backup in unneeded if backup not in unreadable]
-    marked = {
-        found[0]: item.modified
-        for item in listing.objects
-        if (found := split_key(item.key)) is not None and found[1] == EXPIRED
-    }
+    files = ((split_key(key), item) for key, item in successors.newest(listing.objects).items())
+    marked = {found[0]: item.modified for found, item in files if found and found[1] == EXPIRED and not item.size}
     to_delete = [backup for backup in unneeded if backup in marked and listing.time - marked[backup] > _GRACE]
     leftovers = [key for key in _leftovers(backups, listing) if not _is_needed(store, key)]
-    leftovers += [backup.key(EXPIRED) for backup in marked if backup not in unneeded]
+    revoked = [backup.key(EXPIRED) for backup in marked if backup not in unneeded]
+    locked, stay = list[BackupPath](), list[str]()
     warnings = [
         f"{each.path} stays, because it can't be read: {each.unreadable}" for each in backups if each.unreadable
     ]
@@ -96,27 +97,46 @@ def prune(
         warnings.append(f"unfinished uploads stay: {error}")
     uploads = [upload for upload in unfinished if listing.time - upload[2] > _UNFINISHED]
     if not dry_run:
-        for backup in to_delete:
-            store.delete(backup.key(MANIFEST))
-            store.delete(backup.key(RESTORE_TEST))
-            store.delete(backup.key(EXPIRED))
+        for key in revoked:  # first, because an old mark would leave no time for a restore
+            successors.withdraw(store, key, b"revoked\n")
+        locked = [backup for backup in to_delete if not _delete_backup(store, backup, listing)]
         for backup in unneeded:
             if backup not in marked:
-                store.put(backup.key(EXPIRED), b"")
-        for key in leftovers:
-            store.delete(key)
+                successors.write(store, backup.key(EXPIRED), b"")
+        stay = [key for key in leftovers if not _delete_unless_locked(store, key)]
+        to_delete = [backup for backup in to_delete if backup not in locked]
+        leftovers = [key for key in leftovers if key not in stay]
         for key, upload, _ in uploads:
             store.abort_upload(key, upload)
         _prune_stream(store, stream_path, stream)
     return Pruned(
         backups=tuple(to_delete),
         expired=tuple(backup for backup in unneeded if backup not in to_delete),
-        leftovers=tuple(leftovers),
+        leftovers=(*leftovers, *revoked),
+        locked=len(locked) + len(stay),
         uploads=tuple(key for key, _, _ in uploads),
         kept=tuple(backup.path.name for backup in backups if backup.path not in unneeded),
         warnings=tuple(warnings),
         segments=len(stream.segments),
     )
+
+
+def _delete_backup(store: Store, path: BackupPath, listing: Listing) -> bool:
+    """Delete all but the data, and return whether the backup is gone. Notes that are still locked become leftovers."""
+    if not _delete_unless_locked(store, path.key(MANIFEST)):
+        return False
+    for item in listing.objects:
+        if item.key.startswith(f"{path}/") and split_key(item.key) in {(path, note) for note in NOTES}:
+            _delete_unless_locked(store, item.key)
+    return True
+
+
+def _delete_unless_locked(store: Store, key: str) -> bool:
+    try:
+        store.delete(key)
+    except LockedError:
+        return False
+    return True
 
 
 def _plan_stream(
@@ -161,7 +181,7 @@ def delete(store: Store, path: str, *, force: bool) -> Backup:
         raise RefusedError(
             f"{path} is the newest backup that was restored successfully: verify a newer one, or add --force"
         )
-    tested = any(item.key == backup.path.key(RESTORE_TEST) for item in listing.objects)
+    tested = backup.path.key(RESTORE_TEST) in successors.newest(listing.objects)
     superseded = bool(verified) and not backup.may_be_newer_than(verified[0])
     if backup.unreadable is not None and tested and not superseded and not force:
         raise RefusedError(
@@ -180,7 +200,7 @@ def _belongs(key: str, backup: Backup) -> bool:
     found = split_key(key)
     if found is None or found[0] != backup.path:
         return False
-    return backup.manifest is None or found[1] in (RESTORE_TEST, EXPIRED, backup.manifest.data.file)
+    return backup.manifest is None or found[1] in (*NOTES, backup.manifest.data.file)
 
 
 def _leftovers(backups: Sequence[Backup], listing: Listing) -> list[str]:
@@ -198,6 +218,6 @@ def _is_needed(store: Store, key: str) -> bool:
         content = None if path is None else store.get(path.key(MANIFEST))
         if content is None or path is None:
             return False
-        return file in (RESTORE_TEST, EXPIRED, read_manifest(content, path).data.file)
+        return file in (*NOTES, read_manifest(content, path).data.file)
     except (DamagedError, StoreError):
         return True

@@ -22,6 +22,7 @@ from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, Reject
 from etcd_backup.formats.layout import STREAMS
 from etcd_backup.formats.segment import parse_name
 from etcd_backup.formats.timeline import TEST_REQUEST, TEST_RESULT, TIMELINES, StreamPath, described_id, split_key
+from etcd_backup.store import successors
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -109,7 +110,7 @@ def delete_stream(store: Store, path: StreamPath, *, force: bool) -> int:
     # From the beginning: if this is interrupted, the stream doesn't seem to end earlier than it did.
     delete_segments(store, (segment for each in segments for segment in each))
     for file in (*described, TEST_REQUEST, TEST_RESULT):
-        store.delete(path.key(file))
+        successors.delete(store, path.key(file))
     return sum(map(len, segments))
 
 

@@ -14,6 +14,7 @@ from etcd_backup.etcd.members import count_keys
 from etcd_backup.formats.bbolt import EMPTY
 from etcd_backup.formats.layout import RESTORE_TEST
 from etcd_backup.formats.manifest import RestoreTest, encode
+from etcd_backup.store import successors
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -72,8 +73,8 @@ def _restore(programs: Programs, manifest: Manifest, snapshot: Path) -> int:
 
 def record(store: Store, manifest: Manifest, test: RestoreTest) -> bool:
     """Store the result next to the backup; return whether the store can keep two saves from replacing each other."""
-    key, content = manifest.path.key(RESTORE_TEST), encode(test)
-    store.put(key, content)
+    content = encode(test)
+    key = successors.write(store, manifest.path.key(RESTORE_TEST), content)
     return store.refuses_replacement(key, content)
 
 

@@ -32,6 +32,7 @@ from etcd_backup.etcd.watch import TEST_SECONDS, lease_for_test
 from etcd_backup.formats.key_hashes import hash_kv, live_digest
 from etcd_backup.formats.manifest import write_time
 from etcd_backup.formats.timeline import TEST_REQUEST, TEST_RESULT, TIMELINES, StreamPath
+from etcd_backup.store import successors
 from etcd_operator.agent_api.stream import Method, StreamTest
 from etcd_operator.agent_api.untrusted import printable
 from etcd_operator.etcd import rpc_pb2
@@ -77,7 +78,7 @@ class Sample(AbstractContextManager["Sample"]):
     def __exit__(self, *_: object) -> None:
         if self._path is not None:
             with suppress(StoreError):
-                self._store.delete(self._path.key(TEST_REQUEST))
+                successors.withdraw(self._store, self._path.key(TEST_REQUEST), b"")
             with suppress(BackupError):
                 self._ask("Lease/LeaseRevoke", self._lease)
 
@@ -94,7 +95,7 @@ class Sample(AbstractContextManager["Sample"]):
             return
         self._path = path
         self._ask("Lease/LeaseGrant", rpc_pb2.LeaseGrantRequest(ID=self._lease.ID, TTL=TEST_SECONDS))
-        store.put(path.key(TEST_REQUEST), f"{self._identity.to_public()}\n".encode())
+        successors.write(store, path.key(TEST_REQUEST), f"{self._identity.to_public()}\n".encode())
         self._first = self._await(path, last, lambda newest: newest != last and self._opens(newest))[-1]
 
     def _opens(self, segment: Segment) -> bool:
@@ -198,7 +199,7 @@ def record(store: Store, manifest: Manifest, test: StreamTest) -> None:
         return
     earlier = read_test_result(store, path)
     if test.method is not Method.NAMES or not test.passed or earlier is None or earlier.method is Method.NAMES:
-        store.put(path.key(TEST_RESULT), json.dumps({"streamTest": test.to_json()}).encode())
+        successors.write(store, path.key(TEST_RESULT), json.dumps({"streamTest": test.to_json()}).encode())
 
 
 def _by_names(store: Store, manifest: Manifest, obstacle: str) -> StreamTest:

@@ -10,7 +10,16 @@ from etcd_backup.errors import InputError
 MANIFEST = "manifest.json"
 RESTORE_TEST = "restore-test.json"
 EXPIRED = "expired"
-"""Marks a backup that no policy needs any more. It is deleted later, because a restore may have begun."""
+"""Marks a backup that no policy needs any more. It is deleted later, because a restore may have begun.
+
+Only an empty object is a mark. Other content revokes a mark that can't be deleted.
+"""
+
+DATA_CHECK = "data-check"
+"""The SHA-256 that an audit has found, after the data had got a newer date."""
+
+NOTES = (RESTORE_TEST, EXPIRED, DATA_CHECK)
+"""The files of a backup that may change, and so have numbered successors in a write-once bucket."""
 
 STREAMS = "_streams"
 """The folder of change streams, beside those of the clusters. No cluster can have this name."""
@@ -70,14 +79,24 @@ def checked_segment(text: str, *, what: str) -> str:
 
 
 def split_key(key: str) -> tuple[BackupPath, str] | None:
-    """Return the backup and the file to which a key (relative to the prefix) belongs; None for a foreign object."""
+    """Return the backup and the file to which a key (relative to the prefix) belongs; None for a foreign object.
+
+    The file's name is without the number of a successor.
+    """
     *folder, file = key.split("/")
-    if len(folder) <= _UID_AND_NAME or not (file in (MANIFEST, RESTORE_TEST, EXPIRED) or is_data_file(file)):
+    file = plain if (plain := split_number(file)[0]) in NOTES else file
+    if len(folder) <= _UID_AND_NAME or not (file in (MANIFEST, *NOTES) or is_data_file(file)):
         return None
     if not all(_SEGMENT.fullmatch(segment) for segment in folder):
         return None
     *cluster, uid, name = folder
     return BackupPath("/".join(cluster), uid, name), file
+
+
+def split_number(key: str) -> tuple[str, int]:
+    """Return the key without the number of a successor, and that number; 0 if it has none."""
+    found = re.fullmatch(r"(.+)\.([1-9][0-9]{0,8})", key)
+    return (found[1], int(found[2])) if found else (key, 0)
 
 
 def snapshot_file(attempt: str, *, encrypted: bool) -> str:

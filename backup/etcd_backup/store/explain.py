@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 from botocore.exceptions import ClientError, ConnectTimeoutError, EndpointConnectionError, SSLError
 
-from etcd_backup.errors import ArchivedError, RejectedError, StoreError
+from etcd_backup.errors import ArchivedError, DeniedError, LockedError, RejectedError, StoreError
 from etcd_operator.agent_api.errors import ErrorCode
 from etcd_operator.agent_api.untrusted import printable
 
@@ -21,6 +21,7 @@ _TRANSIENT = frozenset({408, 409, 425, 429, 500, 502, 503, 504})
 # The store got another content than was sent, or waited too long for it: both come with HTTP 400.
 _TRANSIENT_CODES = frozenset({"BadDigest", "IncompleteBody", "RequestTimeout", "XAmzContentSHA256Mismatch"})
 _ARCHIVED = "InvalidObjectState"
+_LOCKED = frozenset({"RetentionPolicyNotMet", "ObjectUnderActiveHold", "ObjectLocked", "ObjectLockedByBucketPolicy"})
 _LONGEST_QUOTE = 600  # AWS names the role, the action, the key and the policy
 
 
@@ -97,10 +98,23 @@ def is_denied(error: ClientError) -> bool:
     return status_of(error) == HTTPStatus.FORBIDDEN and code_of(error) in ("AccessDenied", "403")
 
 
+def is_locked(error: ClientError) -> bool:
+    """Whether a retention policy or a hold protects the object."""
+    return code_of(error) in _LOCKED
+
+
+def _kind(error: ClientError) -> type[StoreError]:
+    if is_denied(error) or code_of(error) == "ExpiredToken":
+        return DeniedError
+    if code_of(error) == _ARCHIVED:
+        return ArchivedError
+    return LockedError if is_locked(error) else StoreError if may_pass(error) else RejectedError
+
+
 def may_pass(error: Exception) -> bool:
     """Whether the same request can succeed a moment later."""
     if isinstance(error, ClientError):
-        return status_of(error) in _TRANSIENT or code_of(error) in _TRANSIENT_CODES
+        return (status_of(error) in _TRANSIENT or code_of(error) in _TRANSIENT_CODES) and not is_locked(error)
     return _tls_problem(error) is None and _missing_file(error) is None and not _has_invalid_header(error)
 
 
@@ -113,7 +127,7 @@ def refusal(location: Location, operation: str, error: ClientError) -> StoreErro
             f"{location}: the role {os.environ.get('AWS_ROLE_ARN')} was refused ({text}). Check AWS_ROLE_ARN, and that "
             "the role's trust policy allows the owner of the token in AWS_WEB_IDENTITY_TOKEN_FILE"
         )
-    kind = ArchivedError if code == _ARCHIVED else StoreError if may_pass(error) else RejectedError
+    kind = _kind(error)
     refused = f"{location} refused {_action(operation)}"
     if code in _REFUSALS:
         return _REFUSALS[code].after(f"{refused} (HTTP {status}, {text})", kind)

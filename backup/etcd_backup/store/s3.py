@@ -11,7 +11,7 @@ import random
 import threading
 import time
 from base64 import b64encode
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from http import HTTPStatus
@@ -31,17 +31,17 @@ from botocore.exceptions import (
 from botocore.parsers import ResponseParserError
 from urllib3.exceptions import HTTPError
 
-from etcd_backup.errors import DamagedError, StoreError
+from etcd_backup.errors import DamagedError, RejectedError, StoreError
 from etcd_backup.formats.layout import STREAMS
 from etcd_backup.formats.manifest import LIMITS, YEARS
 from etcd_backup.pipeline import BLOCK
 from etcd_backup.store.body import Body, mark_as_sent
 from etcd_backup.store.client import new_client
-from etcd_backup.store.explain import code_of, is_denied, may_pass, refusal, silence, status_of
+from etcd_backup.store.explain import code_of, is_denied, is_locked, may_pass, refusal, silence, status_of
 from etcd_operator.agent_api.errors import ErrorCode
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from etcd_backup.store.location import Location
 
@@ -66,11 +66,15 @@ _MALFORMED = (ValueError, TypeError, KeyError, AttributeError, OverflowError, Ru
 
 @dataclass(frozen=True, slots=True)
 class StoredObject:
-    """One object; `key` is relative to the store's prefix, `modified` by the store's clock."""
+    """One object; `key` is relative to the store's prefix, `modified` by the store's clock.
+
+    Only `Store.stat` finds out until when Object Lock protects it.
+    """
 
     key: str
     size: int
     modified: datetime
+    locked_until: datetime | None = field(default=None, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +99,9 @@ class Listing:
 
 
 @dataclass(frozen=True, slots=True)
-class _Page:
+class Page:
+    """A part of a listing. The last one has the date of the answer."""
+
     objects: list[StoredObject]
     date: str | None
     is_last: bool
@@ -112,8 +118,13 @@ class Store:
         self.location = location
         self.hides_missing = False
         self._deadline = deadline
-        self._client = new_client(location)
-        self._client.meta.events.register("before-send.s3.UploadPart", mark_as_sent)
+        self.connect()
+
+    def connect(self) -> None:
+        """Use the credentials that the environment has now."""
+        client = new_client(self.location)
+        client.meta.events.register("before-send.s3.UploadPart", mark_as_sent)
+        self._client = client
 
     def list(self, path: str = "") -> Listing:
         """All objects below `path`, except change streams. Raises StoreError if the listing may be incomplete."""
@@ -123,6 +134,32 @@ class Store:
         """Yield the objects below `path` whose key comes after `after`, in order. It asks for `page` at a time."""
         for each in self._pages(f"{path}/", after, **({"MaxKeys": page} if page else {})):
             yield from each.objects
+
+    def starting_with(self, start: str) -> tuple[StoredObject, ...]:
+        """The objects whose key begins with `start`, which needn't be a folder."""
+        return self._list(start).objects
+
+    def versioned_keys(self, path: str) -> Iterator[str]:
+        """Yield the key of each version below `path`, also if a delete marker hides it."""
+        for page, _ in self._versions(f"{path}/" if path else ""):
+            yield from (each["Key"].removeprefix(self._key("")) for each in page)
+
+    def _versions(self, start: str, after: str = "") -> Iterator[tuple[Sequence[dict[str, Any]], str | None]]:
+        """Yield the pages of versions in S3's order, each with the date of the answer."""
+        prefix, position = self._key(start), {"KeyMarker": self._key(after)} if after else {}
+        for _ in range(_MOST_PAGES):
+            page = self._ask("list_object_versions", Prefix=prefix, **position)
+            versions = page.get("Versions", ())
+            if not all("Key" in each and each["Key"].startswith(prefix) for each in versions):
+                raise self._malformed("a listing has keys outside of its prefix")
+            yield versions, page["ResponseMetadata"]["HTTPHeaders"].get("date")
+            if not page.get("IsTruncated"):
+                return
+            following = {name: at for name in ("KeyMarker", "VersionIdMarker") if (at := page.get(f"Next{name}"))}
+            if following in ({}, position):
+                raise StoreError(f"{self.location} gave an incomplete listing: its next page can't be asked for")
+            position = following
+        raise self._too_many()
 
     def _list(self, start: str) -> Listing:
         """All objects whose key begins with `start`. Of a folder of change streams, at most one page is read."""
@@ -144,7 +181,7 @@ class Store:
                 pages = self._pages(start, f"{folder}/~")  # no name of a cluster begins with a later character
         raise self._too_many()
 
-    def _pages(self, start: str, after: str, **size: int) -> Iterator[_Page]:
+    def _pages(self, start: str, after: str, **size: int) -> Iterator[Page]:
         prefix = self._key(start)
         token: dict[str, str] = {"StartAfter": self._key(after)} if after else {}
         for _ in range(_MOST_PAGES):
@@ -163,12 +200,12 @@ class Store:
                 raise self._malformed("a listing has keys outside of its prefix")
             found = [self._object(item["Key"][skip:], item.get("Size"), item.get("LastModified")) for item in contents]
             if not page.get("IsTruncated"):
-                yield _Page(found, page["ResponseMetadata"]["HTTPHeaders"].get("date"), is_last=True)
+                yield Page(found, page["ResponseMetadata"]["HTTPHeaders"].get("date"), is_last=True)
                 return
             following = {"ContinuationToken": page.get("NextContinuationToken", "")}
             if following in ({"ContinuationToken": ""}, token):
                 raise StoreError(f"{self.location} gave an incomplete listing: its next page can't be asked for")
-            yield _Page(found, None, is_last=False)
+            yield Page(found, None, is_last=False)
             token = following
         raise self._too_many()
 
@@ -179,7 +216,7 @@ class Store:
         """
 
         def read() -> bytes:
-            answer = self._client.get_object(Bucket=self.location.bucket, Key=self._key(key))
+            answer = self._client.get_object(**self._target(key))
             with answer["Body"] as body:
                 content: bytes = body.read(_LARGEST_DOCUMENT)
             if len(content) < min(answer.get("ContentLength", 0), _LARGEST_DOCUMENT):
@@ -202,7 +239,7 @@ class Store:
             nonlocal done
             first = start + done
             wanted = f"bytes={first}-{start + size - 1}"
-            answer = self._client.get_object(Bucket=self.location.bucket, Key=self._key(key), Range=wanted)
+            answer = self._client.get_object(**self._target(key), Range=wanted)
             with answer["Body"] as body:
                 if first and not answer.get("ContentRange", "").startswith(f"bytes {first}-"):
                     raise StoreError(f"{self.location} can't read a part of an object")
@@ -232,7 +269,7 @@ class Store:
             if status in (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_IMPLEMENTED):  # it knows no such condition: look first
                 if self.get(key) is None:
                     self.put(key, content)
-            elif status != HTTPStatus.PRECONDITION_FAILED:
+            elif status != HTTPStatus.PRECONDITION_FAILED and not is_locked(error) and not self._has(key, content):
                 raise refusal(self.location, "put_object", error) from error
         return self.get(key) == content
 
@@ -241,24 +278,32 @@ class Store:
         try:
             self._repeat("put_object", lambda: self._put(key, content, IfNoneMatch="*"))
         except ClientError as error:
-            return status_of(error) == HTTPStatus.PRECONDITION_FAILED
+            return status_of(error) == HTTPStatus.PRECONDITION_FAILED or is_locked(error)
         return False
 
     def put(self, key: str, content: bytes) -> None:
-        """Write a small object, replacing one of that name."""
-        self._ask("put_object", Key=self._key(key), Body=content, ContentMD5=_digest(content))
+        """Write a small object, replacing one of that name.
+
+        A write-once bucket refuses the repetition of a request whose answer was lost. That counts as a success.
+        """
+        try:
+            self._ask("put_object", Key=self._key(key), Body=content, ContentMD5=_digest(content))
+        except RejectedError:
+            if not self._has(key, content):
+                raise
 
     def stat(self, key: str) -> StoredObject | None:
         """What the store knows of an object; None if there is none, in a bucket that is known to exist."""
         try:
-            answer = self._repeat(
-                "head_object", lambda: self._client.head_object(Bucket=self.location.bucket, Key=self._key(key))
-            )
+            answer = self._repeat("head_object", lambda: self._client.head_object(**self._target(key)))
         except ClientError as error:
             if status_of(error) == HTTPStatus.NOT_FOUND or self._is_hidden(key, error):
                 return None
             raise refusal(self.location, "head_object", error) from error
-        return self._object(key, answer.get("ContentLength"), answer.get("LastModified"))
+        found = self._object(key, answer.get("ContentLength"), answer.get("LastModified"))
+        return (
+            replace(found, locked_until=until) if _is_time(until := answer.get("ObjectLockRetainUntilDate")) else found
+        )
 
     def delete(self, key: str) -> None:
         """Delete an object; return also if there was none."""
@@ -319,7 +364,7 @@ class Store:
                 ),
             )
         except ClientError as error:
-            if code_of(error) != "NoSuchUpload":
+            if code_of(error) != "NoSuchUpload" and not is_locked(error):
                 raise refusal(self.location, "complete_multipart_upload", error) from error
             # An earlier request completed it, and its answer was lost. The caller checks the object's size.
             answer = self._ask("head_object", Key=self._key(key))
@@ -363,6 +408,22 @@ class Store:
 
     def _key(self, key: str) -> str:
         return f"{self.location.prefix}/{key}" if self.location.prefix else key
+
+    def _target(self, key: str) -> dict[str, str]:
+        """The parameters with which an object is read."""
+        return {"Bucket": self.location.bucket, "Key": self._key(key)}
+
+    def _has(self, key: str, content: bytes) -> bool:
+        """Whether the object is known to have exactly this content."""
+        found = hashlib.sha256()
+        try:
+            if (stored := self.stat(key)) is None or stored.size != len(content):
+                return False
+            if content:
+                self.read_range(key, 0, len(content), found.update)
+        except (StoreError, DamagedError):
+            return False
+        return found.digest() == hashlib.sha256(content).digest()
 
     def _is_hidden(self, key: str, error: ClientError) -> bool:
         """Whether the store has denied access to an object, and a complete listing shows that there is none.

@@ -86,7 +86,7 @@ def _start(observed: BackupObservation, agent: OperatorImage) -> BackupPlan:
             f"{folder}/{observed.backup.meta.name}. To list the backups, run `etcd-backup list {folder}`"
         )
         return BackupPlan(BackupPhase.COMPLETE if "path" in observed.status else BackupPhase.FAILED, why)
-    if cluster is None or cluster.spec.backup is None or observed.store is None:
+    if cluster is None or cluster.spec.backup is None or observed.store is None or observed.store.read_originals:
         return BackupPlan(BackupPhase.WAITING, _missing(observed))
     if why := next(_unready(cluster), ""):
         return BackupPlan(BackupPhase.WAITING, why)
@@ -109,6 +109,8 @@ def _job(observed: BackupObservation, agent: OperatorImage) -> Json:
 
 
 def _missing(observed: BackupObservation) -> str:
+    if observed.store is not None and observed.store.read_originals:
+        return "its EtcdBackupStore has readOriginals, so it is read-only. Set backup.storeName to another store"
     """Return which object or setting is missing, and how to fix it."""
     name, cluster = observed.spec.cluster_name, observed.cluster
     if cluster is None:

@@ -35,6 +35,7 @@ def store_check(observed: BackupObservation, job: BackupJob) -> Json | None:
             "outdatedTest": _outdated_test(observed, job, audit),
             "otherKeys": audit.other_keys,
             "pruneWarnings": [*audit.warnings, *([job.error] if job.kept is None and job.error else [])],
+            "lockedUntil": audit.locked_until,
             "expiring": audit.expiring,
         }
     return {key: value for key, value in found.items() if value}

@@ -47,7 +47,8 @@ def initialize(state: ClusterState) -> Plan | None:
     )
     why = f"the first members are {', '.join(names)}"
     if starts_empty(state):
-        why = f"there is no backup to restore, and ifMissing is StartEmpty: {why}"
+        answer = state.observed.restore_pods[state.identity.restore_pod].error
+        why = f"there is no backup to restore, and ifMissing is StartEmpty: {why}. The search reported: {answer}"
     if record.voters:
         others = "other volumes" if outdated_claim else f"{size} members"
         why = (

@@ -48,8 +48,8 @@ def _step(state: ClusterState, plan: Plan, pod: StreamPod | None) -> Step | None
         return Delete(Kind.POD, pod.meta, f"The node of Pod {pod.meta.name} is lost.", grace=0) if is_forced else None
     if settings is None or settings.continuous is None or not _may_run(state, plan):
         return None if pod is None else Delete(Kind.POD, pod.meta, "The change stream stops.")
-    if not isinstance(observed.backup_store, StoreSpec):  # the status says so, and a running Pod goes on
-        return None
+    if not isinstance(observed.backup_store, StoreSpec) or observed.backup_store.read_originals:
+        return None  # the status says so, and a running Pod continues
     body = stream_pod(observed.cluster, settings, settings.continuous, observed.backup_store, state.start_check)
     return _towards(state, body, pod)
 

@@ -29,8 +29,10 @@ def running(folder: Path) -> Iterator[Location]:
     (port,) = free_ports(1)
     data = folder / "data"
     (data / BUCKET).mkdir(parents=True)
+    (folder / "versions").mkdir()
     keys = {"ROOT_ACCESS_KEY": seaweedfs.ACCESS_KEY, "ROOT_SECRET_KEY": seaweedfs.SECRET_KEY}
-    command: list[str | Path] = [binaries.ensure("versitygw"), "--port", f"127.0.0.1:{port}", "posix", data]
+    command: list[str | Path] = [binaries.ensure("versitygw"), "--port", f"127.0.0.1:{port}", "posix"]
+    command += ["--versioning-dir", folder / "versions", data]
     with (folder / "log").open("wb") as log:
         process = subprocess.Popen(command, stdout=log, stderr=log, env={"PATH": os.defpath, **keys})
     location = Location(BUCKET, endpoint_url=f"http://127.0.0.1:{port}")

@@ -41,6 +41,10 @@ class MemoryStore:
         """See `Store`."""
         return [self.stat(key) for key in sorted(self.objects) if key.startswith(f"{path}/") and key > after]
 
+    def starting_with(self, start):
+        """See `Store`."""
+        return tuple(self.stat(key) for key in sorted(self.objects) if key.startswith(start))
+
     def stat(self, key):
         """See `Store`."""
         return StoredObject(key, len(self.objects[key][0]), self.objects[key][1]) if key in self.objects else None
