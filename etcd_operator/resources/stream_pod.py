@@ -12,7 +12,14 @@ from etcd_operator.agent_api.stream import FLUSH_SECONDS, SPOOL_BYTES
 from etcd_operator.api import GROUP
 from etcd_operator.api.times import duration_text
 from etcd_operator.etcd.errors import hex_id
-from etcd_operator.resources.agent import agent_container, agent_pod, store_volumes, with_work_space, work_volume
+from etcd_operator.resources.agent import (
+    CREDENTIALS,
+    agent_container,
+    agent_pod,
+    store_volumes,
+    with_work_space,
+    work_volume,
+)
 from etcd_operator.resources.backup_job import SPEC_HASH, spec_hash
 from etcd_operator.resources.client_pod import (
     about_pod,
@@ -43,7 +50,7 @@ SECRET_VERSION = f"{GROUP}/secret-version"
 STREAM = "stream"
 """The container."""
 
-_SPOOL = "/spool"
+_SPOOL, _KEYS = "/spool", "/etc/store-credentials"
 _SPOOL_SPACE = SPOOL_BYTES + 100 * 2**20
 
 
@@ -52,6 +59,7 @@ def stream_pod(
 ) -> Json:
     """Return the Pod. `agent` is the operator's own image."""
     identity, spec = Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid), cluster.spec
+    keys = _credentials_volumes(store)
     arguments = (
         *("stream", f"{identity.namespace}/{identity.name}", f"--uid={identity.uid}"),
         f"--endpoints={client_scheme(spec)}://{identity.client_service}.{identity.namespace}.svc:{CLIENT_PORT}",
@@ -63,9 +71,11 @@ def stream_pod(
         *(f"--spool={_SPOOL}", f"--port={PROGRESS_PORT}"),
         *tls_arguments(identity, cluster),
         *(f"--recipient={key}" for key in store.recipients),
+        *(f"--credentials-dir={_KEYS}" for _ in keys),
     )
     spool = work_volume(settings.storage_class_name, _SPOOL_SPACE)
     mounts = ({"name": spool["name"], "mountPath": _SPOOL}, *tls_mounts(spec))
+    mounts += tuple({"name": each["name"], "mountPath": _KEYS, "readOnly": True} for each in keys)
     container = agent_container(STREAM, arguments, store, agent, resources=settings.resources, mounts=mounts)
     pod = {
         **agent_pod(spec.pod, store, agent.pull_secrets),
@@ -73,7 +83,7 @@ def stream_pod(
         "restartPolicy": "Always",
         "terminationGracePeriodSeconds": FLUSH_SECONDS,
         "containers": [with_work_space(container, spool, _SPOOL_SPACE)],
-        "volumes": [spool, *tls_volumes(identity, spec), *store_volumes(store)],
+        "volumes": [spool, *tls_volumes(identity, spec), *store_volumes(store), *keys],
     }
     about = about_pod(spec, {**agent_labels(identity), STREAM_OF: identity.uid})
     annotations = {
@@ -83,3 +93,10 @@ def stream_pod(
     }
     own = metadata(identity, identity.stream_pod, about["labels"])
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {**own, "annotations": annotations}, "spec": pod}
+
+
+def _credentials_volumes(store: StoreSpec) -> list[Json]:
+    """The kubelet updates files in a running Pod. Recreating the Pod for corrected keys would delete its spool."""
+    items = [{"key": name, "path": name} for name in CREDENTIALS]
+    secret = {"secretName": store.credentials_secret_name, "items": items, "optional": True, "defaultMode": 0o440}
+    return [{"name": "store-credentials", "secret": secret}] if store.credentials_secret_name else []

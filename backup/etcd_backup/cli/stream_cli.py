@@ -16,6 +16,7 @@ from etcd_backup.codecs import parse_recipients
 from etcd_backup.errors import BackupError, InputError
 from etcd_backup.formats.layout import checked_path, checked_segment
 from etcd_backup.formats.timeline import StreamPath
+from etcd_backup.store.credentials import load_credentials
 from etcd_operator.agent_api.stream import LONGEST_INTERVAL, SHORTEST_INTERVAL
 
 if TYPE_CHECKING:
@@ -39,6 +40,7 @@ _LONGEST_EPOCH = 256
     click.option("--interval", default="5s", show_default=True, help="Time between two uploads, from 1s to 1m."),
     click.option("--window", default="72h", show_default=True, help="How far back `prune` keeps every moment."),
     click.option("--spool", type=FOLDER, required=True, help="Folder for up to 1 GiB of segments that wait."),
+    click.option("--credentials-dir", type=FOLDER, help="Folder with the keys, in files named like their variables."),
     click.option("--port", type=click.IntRange(1, 65535), help="Report the state over HTTP on this port."),
 )
 def stream(console: Console, store: Store, cluster: str, **values: Any) -> None:
@@ -74,7 +76,10 @@ def stream(console: Console, store: Store, cluster: str, **values: Any) -> None:
         epoch=epoch,
         cluster_id=cluster_id or None,
         discover=values["discover"],
+        credentials=values["credentials_dir"],
     )
+    if settings.credentials is not None and load_credentials(settings.credentials):
+        store.connect()
     streamer = Streamer(store, settings, values["spool"])
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: streamer.stop())

@@ -12,7 +12,7 @@ from etcd_backup.errors import EtcdError
 from etcd_backup.etcd.watch import MOST_BEHIND, GapError, events_at
 from etcd_backup.formats.segment import NO_DIGEST, digest
 from etcd_backup.formats.timeline import Timeline
-from etcd_backup.streamer.recorder import Position
+from etcd_backup.streamer.spool import Position
 from etcd_operator.etcd.pages import FIRST_REVISION
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from etcd_backup.etcd.members import connected, find_members
 from etcd_backup.etcd.watch import GapError, head, voters_of
 from etcd_backup.formats.segment import LARGEST_RESPONSE
 from etcd_backup.streamer.continuity import DisagreementError, next_position
-from etcd_backup.streamer.recorder import Position, Recorder
+from etcd_backup.streamer.recorder import Recorder
 from etcd_backup.streamer.session import Session
 from etcd_operator.etcd.errors import hex_id
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from etcd_backup.etcd.members import Access, Member
     from etcd_backup.streamer.session import Shared
     from etcd_backup.streamer.settings import Settings
-    from etcd_backup.streamer.spool import Spool
+    from etcd_backup.streamer.spool import Position, Spool
 
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.2, 5.0
 _HEALTHY = 10.0
@@ -32,10 +32,11 @@ _PAIRS, _AFTER_DISAGREEMENT = 3, 300.0
 
 
 class Follower:
-    """Follows etcd from `stored`, the end of the newest timeline in the store.
+    """Follows etcd from `stored`, the end of a timeline in the store or in the spool.
 
     `error` is why it doesn't, or None. `recorder` belongs to the last connection. `is_connected` is whether etcd has
-    answered, and `is_flushed` whether it has recorded all writes up to the stop.
+    answered, and `is_flushed` whether it has recorded all writes up to the stop. `continued_at` is the number in the
+    spool from which on objects follow the position of `continue_from`; None until they do.
     """
 
     def __init__(self, settings: Settings, shared: Shared, spool: Spool) -> None:
@@ -43,6 +44,7 @@ class Follower:
         self.recorder: Recorder | None = None
         self.is_connected = self.is_flushed = False
         self._settings, self._shared, self._spool = settings, shared, spool
+        self.continued_at: int | None = None
         self._stored: Position | None = None
         self._voters: tuple[str, ...] = ()
         self._gap = ""
@@ -50,7 +52,7 @@ class Follower:
 
     def continue_from(self, stored: Position | None) -> None:
         """Go on from this position instead of its own."""
-        self._stored = stored
+        self._stored, self.continued_at = stored, None
         self._shared.reconnect.set()
 
     def run(self) -> None:
@@ -96,11 +98,12 @@ class Follower:
                 raise RefusedError(f"{members[0].endpoint} leads to several clusters")
             self.is_connected = True
             position = next_position(self._settings, known, connections, cluster_id, header.revision, self._gap)
+            number = self._spool.next_number
             if known is None or position.timeline != known.timeline:
-                self._spool.add(position.timeline.file, position.timeline.encode())
+                self._spool.add(position.timeline.file, position.timeline.encode(), position)
             self.recorder, self._gap, self.error = Recorder(self._spool, position), "", None
-            if self._stored is stored:
-                self._stored = None
+            if stored is not None and self._stored is stored:
+                self._stored, self.continued_at = None, number
             self.recorder.mark(Mark(sent, header.revision))
             self._settings.note(f"Watching {members[0].endpoint} from revision {position.last}")
             session = Session(self._settings, self._shared, self._spool, self.recorder, connections, header.revision)

@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
+import os
 import threading
 import time
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.listing import read_catalog
 from etcd_backup.catalog.streams import newest_segment, read_timelines, windows_of
-from etcd_backup.errors import BackupError, EtcdError, StoreError
+from etcd_backup.errors import BackupError, DeniedError, EtcdError, RejectedError, StoreError
 from etcd_backup.formats.segment import parse_name, time_text
-from etcd_backup.formats.timeline import TEST_REQUEST
+from etcd_backup.formats.timeline import TEST_REQUEST, described_id
+from etcd_backup.store import successors
+from etcd_backup.store.credentials import ACCESS_KEY, load_credentials
 from etcd_backup.streamer.follower import Follower
 from etcd_backup.streamer.inventory import Inventory
-from etcd_backup.streamer.recorder import Position
 from etcd_backup.streamer.session import Shared
-from etcd_backup.streamer.spool import Spool
+from etcd_backup.streamer.spool import Position, Spool
 from etcd_operator.agent_api.errors import ErrorCode
 from etcd_operator.agent_api.fields import LONGEST_LIST
 from etcd_operator.agent_api.stream import FLUSH_SECONDS
@@ -40,7 +43,13 @@ _UNREADABLE = 60.0
 
 _FIRST_TAKEOVER_PAUSE, _LONGEST_TAKEOVER_PAUSE = 60.0, 3600.0
 _REFUSED = 60.0
-"""Seconds after which refused credentials end the process. Only a new one gets others from its environment."""
+"""Seconds after which refused credentials end the process, if only a new one can get others from its environment."""
+
+_STORE_FIRST = 5.0
+"""Seconds that the store gets at the start to say where the stream ends, before the spool's position is used."""
+
+_RENEWED = 24 * 3600.0
+"""Seconds after which the timeline's file is written again, so that its lock and its age keep up with its segments."""
 
 _CREDENTIALS = (ErrorCode.WRONG_ACCESS_KEY, ErrorCode.WRONG_SECRET_KEY, ErrorCode.WRONG_SESSION_TOKEN)
 _LONGEST_TEXT = 1000
@@ -57,9 +66,13 @@ class Streamer:
         self._store_errors: dict[str, BackupError] = {}
         self._uploaded_bytes = self._uploaded_segments = 0
         self._started = time.monotonic()
-        self._is_displaced = False
+        self._is_displaced = self._is_refused = False
         self._takeover, self._takeover_pause = 0.0, _FIRST_TAKEOVER_PAUSE
-        self._answered = time.monotonic()
+        self._refused_since: dict[str, float] = {}
+        self._renewed = time.monotonic() - _RENEWED
+        self._spooled = self._spool.position(settings.path)
+        self._inherited = self._spool.next_number
+        self._starting, self._is_positioned, self._is_provisional = threading.Lock(), threading.Event(), False
         self._ended = False
         self._bug: BaseException | None = None
 
@@ -85,7 +98,7 @@ class Streamer:
         if self._bug is not None:
             raise self._bug
         failure = next(iter(self._store_errors.values()), None)
-        if failure and failure.code in _CREDENTIALS:
+        if failure and (failure.code in _CREDENTIALS or self._is_refused):
             raise failure
         if not is_uploaded or (failure and self._follower.recorder is None):
             raise StoreError(f"the last writes are not in the store: {failure or 'it is too slow'}")
@@ -155,35 +168,78 @@ class Streamer:
             if what not in self._store_errors:
                 self._settings.note(f"Warning: {error}")
             self._store_errors = {**self._store_errors, what: error}
-            if error.code in _CREDENTIALS and time.monotonic() - self._answered > _REFUSED:
-                self.stop()
+            self._get_other_credentials(what, error)
             return False
-        self._answered = time.monotonic()
+        self._refused_since.pop(what, None)
         self._store_errors = {each: error for each, error in self._store_errors.items() if each != what}
         return True
 
+    def _get_other_credentials(self, what: str, error: BackupError) -> None:
+        """Read the files with the keys again. Without such files, stop once the keys have been refused for a while."""
+        if self._settings.credentials is not None:
+            if load_credentials(self._settings.credentials):
+                self._settings.note("The store's credentials have changed")
+                self._store.connect()
+            return
+        is_denied = isinstance(error, DeniedError) and what in {"upload", "position"} and ACCESS_KEY in os.environ
+        if not is_denied and error.code not in _CREDENTIALS:
+            self._refused_since.pop(what, None)
+        elif time.monotonic() - self._refused_since.setdefault(what, time.monotonic()) > _REFUSED:
+            self._is_refused = True
+            self.stop()
+
     def _follow(self) -> None:
-        self._spool.await_empty()  # what an earlier process has left is the end of the timeline
-        while not self._succeeds("position", self._continue):
-            if self._shared.stop.wait(_RETRY):
-                return
+        """Record from the end of the stream in the store. If the store fails, record from the end of the spool."""
+        self._is_positioned.wait(None if self._spooled is None else _STORE_FIRST)
+        with self._starting:
+            if not self._is_positioned.is_set():
+                self._is_provisional = True
+                self._follower.continue_from(self._spooled)
         self._follower.run()
 
-    def _continue(self) -> None:
+    def _stored_end(self) -> Position | None:
         store, path = self._store, self._settings.path
         for timeline in read_timelines(store, path)[-1:]:
             last = newest_segment(store, path, timeline.id, read_catalog(store, str(path))[0])
-            position = Position(timeline, last.name.last, last.name.digest) if last else Position(timeline)
-            self._follower.continue_from(position)
+            return Position(timeline, last.name.last, last.name.digest) if last else Position(timeline)
+        return None
+
+    def _position(self) -> None:
+        """Start the follower at the stream's end, or confirm that the spool's position was that end.
+
+        If another streamer has continued the stream, etcd was compared with the wrong revision. What was recorded since
+        may then be of another history, so it is dropped.
+        """
+        stored, spooled = self._stored_end(), self._spooled
+        with self._starting:
+            if not self._is_provisional:
+                self._follower.continue_from(stored)
+            self._is_positioned.set()
+        if self._is_provisional and stored and spooled and _order(stored) > _order(spooled):
+            self._settings.note("Another streamer has continued the stream, so recording starts again at its end")
+            self._follower.continue_from(stored)
+            while not self._ended and self._spool.first_number != self._follower.continued_at:
+                if self._follower.continued_at is None and not self._spool.is_full:
+                    time.sleep(0.1)
+                else:
+                    self._spool.remove_first()
+        self._is_provisional = False
 
     def _upload(self) -> None:
+        """Upload what an earlier process has left, find the end of the stream, and then upload the rest."""
         while not self._ended:
-            if not self._succeeds("upload", self._upload_first):
+            is_due = not self._is_positioned.is_set() and self._spool.first_number >= self._inherited
+            if not self._succeeds(*(("position", self._position) if is_due else ("upload", self._upload_first))):
                 time.sleep(_RETRY)
 
     def _upload_first(self) -> None:
         key, content = self._spool.first()
-        self._store.put(self._settings.path.key(key), content)
+        try:
+            self._store.put(self._settings.path.key(key), content)
+        except RejectedError as error:
+            if not described_id(key) or self._store.stat(self._settings.path.key(key)) is None:
+                raise
+            self._settings.note(f"Warning: the timeline keeps its earlier window, so give `prune` a --window: {error}")
         timeline, _, file = key.partition("/")
         if name := parse_name(file):
             self._inventory.add(timeline, name)
@@ -205,11 +261,15 @@ class Streamer:
     def _refresh(self) -> None:
         self._inventory.refresh()
         recorder = self._follower.recorder
-        if recorder is None:
+        if recorder is None or self._is_provisional:
             return
         own, timelines = recorder.position.timeline, self._inventory.timelines
         if not self._spool.size and all(each.id != own.id for each in timelines):  # the stream was deleted
             self._store.put(self._settings.path.key(own.file), own.encode())
+        elif not self._spool.size and time.monotonic() - self._renewed > _RENEWED:
+            with suppress(RejectedError):
+                self._store.put(self._settings.path.key(own.file), own.encode())
+            self._renewed = time.monotonic()
         self._is_displaced = any((each.number, each.id) > (own.number, own.id) for each in timelines)
         if self._is_displaced:
             self._take_over()
@@ -221,13 +281,17 @@ class Streamer:
     def _take_over(self) -> None:
         """Continue the newest timeline, or begin a later one. Two different clusters would do that in turns."""
         if time.monotonic() >= self._takeover:
-            self._continue()
+            self._follower.continue_from(self._stored_end())
             self._takeover = time.monotonic() + self._takeover_pause
             self._takeover_pause = min(2 * self._takeover_pause, _LONGEST_TAKEOVER_PAUSE)
 
     def _read_test_request(self) -> None:
-        content = self._store.get(self._settings.path.key(TEST_REQUEST)) or b""
+        content = successors.read(self._store, self._settings.path.key(TEST_REQUEST)) or b""
         self._shared.test_key = content[:_LONGEST_TEXT].decode(errors="replace").strip()
+
+
+def _order(position: Position) -> tuple[int, str, int]:
+    return position.timeline.number, position.timeline.id, position.last
 
 
 def _error(error: BackupError | None) -> dict[str, str] | None:

@@ -14,23 +14,14 @@ from etcd_backup.errors import LocalError
 from etcd_backup.etcd.watch import GapError
 from etcd_backup.formats import segment
 from etcd_backup.formats.segment import CAUGHT_UP, FULL, LEASE, LIVE, Name
+from etcd_backup.streamer.spool import Position
 from etcd_operator.etcd import rpc_pb2
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from etcd_backup.etcd.watch import Response
-    from etcd_backup.formats.timeline import Timeline
     from etcd_backup.streamer.spool import Spool
-
-
-@dataclass(frozen=True, slots=True)
-class Position:
-    """Where a timeline ends: at the revision `last`, which has `digest`. `last` is 0 if it has no segment."""
-
-    timeline: Timeline
-    last: int = 0
-    digest: str = segment.NO_DIGEST
 
 
 @dataclass(slots=True)
@@ -129,9 +120,9 @@ class Recorder:
             name = Name(
                 last, first, opened, proven.time, batch.size, digest, secrets.token_hex(4), final, bool(recipients)
             )
-            key = f"{timeline.id}/{name}"
-            self._spool.add(key, segment.pack(key, batch.frames, recipients))
-            self.position, self._ended = Position(timeline, last, digest), final
+            key, end = f"{timeline.id}/{name}", Position(timeline, last, digest)
+            self._spool.add(key, segment.pack(key, batch.frames, recipients), end)
+            self.position, self._ended = end, final
 
     def _prove(self) -> None:
         while self._pending and self._pending[0].revision <= self.last:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from etcd_backup.etcd.members import Access
     from etcd_backup.formats.timeline import StreamPath
@@ -28,4 +29,5 @@ class Settings:
     recipients: tuple[str, ...] = ()
     epoch: str = ""
     cluster_id: str | None = None
+    credentials: Path | None = None
     discover: bool = False

@@ -15,6 +15,7 @@ import pytest
 
 from e2e.support import etcd_process
 from e2e.support.store_faults import Fault
+from e2e.support.store_profiles import Denying
 from etcd_backup.catalog.streams import read_timelines, scan_segments
 from etcd_backup.errors import StoreError
 from etcd_backup.etcd.members import Access
@@ -132,6 +133,14 @@ def test_refused_keys_end_the_streamer(location, tmp_path, monkeypatch):
     with pytest.raises(StoreError) as raised:
         process.Streamer(Store(location), settings, tmp_path).run()
     assert raised.value.code == "WrongSecretKey"
+
+
+def test_keys_in_the_environment_that_are_denied_end_the_streamer(location, proxy, tmp_path, monkeypatch):
+    monkeypatch.setattr(proxy, "profile", Denying())
+    monkeypatch.setattr(process, "_REFUSED", 0)
+    settings = Settings(STREAM, access=None, note=lambda _: None, interval=1, window=3600)
+    with pytest.raises(StoreError, match="the credentials don't allow this"):
+        process.Streamer(Store(replace(location, endpoint_url=proxy.url)), settings, tmp_path).run()
 
 
 def test_a_response_that_is_too_large_gives_a_gap(site, location, tmp_path):

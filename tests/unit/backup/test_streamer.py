@@ -106,9 +106,22 @@ def test_after_a_failure_of_the_spool_the_position_stays(tmp_path, monkeypatch):
     assert (recorder.position, spool.size) == (KNOWN, 0)
 
 
+def test_the_spool_knows_its_end_even_if_the_process_ended_before_it_had_saved_that(tmp_path):
+    recorder = Recorder(spool := Spool(tmp_path, "stream"), KNOWN)
+    assert spool.position(SETTINGS.path) is None
+    spool.add(KNOWN.timeline.file, b"", KNOWN)
+    (file,) = tmp_path.glob("*/position")
+    before = file.read_bytes()
+    take(recorder, 11)
+    recorder.write([], lambda _: {})
+    for content, end in ((file.read_bytes(), recorder.position), (before, recorder.position), (before[:-9], None)):
+        file.write_bytes(content)
+        assert Spool(tmp_path, "stream").position(SETTINGS.path) == end
+
+
 def test_the_spool_keeps_its_order_across_restarts_and_streams_apart(tmp_path):
     for number in range(12):
-        Spool(tmp_path, "stream").add(f"folder/{99 - number}", b"content")
+        Spool(tmp_path, "stream").add(f"folder/{99 - number}", b"content", KNOWN)
     assert Spool(tmp_path, "other").size == 0
     spool = Spool(tmp_path, "stream")
     for number in range(12):
