@@ -6,6 +6,7 @@ import re
 from datetime import UTC, datetime, time, timedelta, tzinfo
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
+from etcd_operator.agent_api.typed_times import plain
 from kubectl_etcd.errors import PluginError
 from kubectl_etcd.units import seconds_of
 
@@ -20,6 +21,9 @@ _PLACES = {
 }
 _ABBREVIATIONS = {name: place for place, names in _PLACES.items() for name in names}
 """Only those with one meaning. CST and IST, for example, have three each."""
+
+_NEAR_FUTURE = timedelta(hours=3)
+"""A time of day that is this close ahead more likely has a wrong zone than means yesterday."""
 
 
 def moment(text: str, now: datetime) -> datetime:
@@ -43,16 +47,20 @@ def moment(text: str, now: datetime) -> datetime:
 
 def _parse(written: str, name: str, now: datetime) -> datetime:
     if re.match(r"\d?\d:", written):
-        clock = time.fromisoformat(re.sub(r"^(?=\d:)", "0", written))
+        clock = time.fromisoformat(plain(re.sub(r"^(?=\d:)", "0", written)))
         zone = clock.tzinfo or (_zone(name) if name else None)
         found = datetime.combine(now.astimezone(zone).date(), clock, zone)
+        if now < found.astimezone(UTC) < now + _NEAR_FUTURE:
+            raise PluginError(f'"{written}" is still to come today: check the time zone, or add the date')
         found -= timedelta(days=found.astimezone(UTC) > now)
     else:
-        found = datetime.fromisoformat(written)
+        found = datetime.fromisoformat(plain(written))
         if found.tzinfo is None and not name:
             iso = found.isoformat()
             raise PluginError(f'"{written}" has no time zone: write {iso}Z for UTC, or with an offset, {iso}+01:00')
         found = found.replace(tzinfo=found.tzinfo or _zone(name))
+    if name and found.astimezone(_zone(name)).utcoffset() != found.utcoffset() and found.tzinfo != _zone(name):
+        raise PluginError(f'the offset in "{written}" is not that of {name}: write only one of them')
     return _unambiguous(found, name.upper())
 
 

@@ -17,6 +17,7 @@ from etcd_backup.formats.segment import nanoseconds
 from etcd_backup.formats.timeline import LONGEST_WINDOW
 from etcd_backup.store.location import Location
 from etcd_backup.text_file import read_lines, read_text
+from etcd_operator.agent_api.typed_times import plain
 from etcd_operator.agent_api.untrusted import Limits, load_json
 from etcd_operator.durations import SECONDS, seconds_in
 
@@ -54,7 +55,7 @@ def moment(text: str, *, option: str = "--to-time") -> int:
     """A time in RFC 3339, in nanoseconds since 1970. It needs its zone: this machine's may not be the user's."""
     example = "use a value such as 2026-12-17T14:02:00Z or 2026-12-17T15:02:00+01:00"
     try:
-        found = datetime.fromisoformat(text)
+        found = datetime.fromisoformat(plain(text))
     except ValueError:
         raise InputError(f"{option} {text!r} is not a time: {example}") from None
     if found.tzinfo is None:

@@ -239,7 +239,13 @@ def test_a_stream_that_cannot_be_listed_is_not_missing(stream):
 
 @pytest.mark.parametrize(
     ("text", "message"),
-    [("2026-12-17T14:02:00", "has no time zone"), ("noon", "not a time"), ("0001-01-01T00:00Z", "range")],
+    [
+        ("2026-12-17T14:02:00", "has no time zone"),
+        ("noon", "not a time"),
+        ("2026-12-17T14.30Z", "not a time"),
+        ("2026-12-17T14:02+01:75", "not a time"),
+        ("0001-01-01T00:00Z", "range"),
+    ],
 )
 def test_a_time_needs_its_zone(text, message):
     with pytest.raises(InputError, match=message):
