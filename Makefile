@@ -24,7 +24,7 @@ QUICK_SCENARIOS := $(addprefix e2e/scenarios/,test_journey.py test_minimal_manif
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: demo cluster test test-all lint docs unit quick-simulation quick-integration quick-scenarios tools simulation walk mutants \
+.PHONY: demo cluster test test-all lint docs unit quick-simulation quick-integration quick-scenarios tools simulation walk agent-walk mutants \
 	integration e2e scenarios serial-scenarios soak chaos drill bench etcd-releases image clean help
 
 demo: $(READY) ## Shows the operator at work, on a new local Kubernetes or on the one that KUBECONFIG names; MONITORING=1 for alerts
@@ -75,6 +75,9 @@ simulation: $(READY) ## Runs the operator against a simulated Kubernetes and etc
 walk: $(READY) ## Simulates SEEDS=1000 new random histories, or those from FIRST; SEED=7 shows one, shrunk unless SHRINK=0
 	$(BIN)/python -m tests.simulation.walk $(if $(SEEDS),--seeds=$(SEEDS)) $(if $(FIRST),--first=$(FIRST)) \
 		$(if $(SEED),--show=$(SEED) $(if $(filter 0,$(SHRINK)),,--shrink))
+
+agent-walk: $(READY) ## Tries SEEDS=2000 new random histories of the backup agent, or those from FIRST; SEED=7 shows one, shrunk
+	$(BIN)/python -m tests.unit.backup.walk $(if $(SEEDS),--seeds=$(SEEDS)) $(if $(FIRST),--first=$(FIRST)) $(if $(SEED),--show=$(SEED))
 
 mutants: $(READY) ## Removes one safety check at a time and expects a test to fail; GUARD=quorum for some, RECORD=1 to remember the tests
 	$(BIN)/python -m tests.mutants $(if $(RECORD),--record) $(GUARD)

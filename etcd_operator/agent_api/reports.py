@@ -177,7 +177,8 @@ class FoundBackup:
     """The backup that a path means. If `problem` says why it can't be restored, only `path` is known.
 
     `etcd_version` is empty for a snapshot file of etcd 3.5. `skipped` are newer backups that can't be restored.
-    With a `target`, the backup is the base to which the change stream is applied.
+    With a `target`, the backup is the base to which the change stream is applied. `stream_missing` is whether
+    the backup names a change stream that the store lacks.
     """
 
     path: str
@@ -190,6 +191,7 @@ class FoundBackup:
     skipped: tuple[str, ...] = ()
     cluster_id: str = ""
     target: Target | None = None
+    stream_missing: bool = False
 
     @classmethod
     def parse(cls, document: Any) -> Self:
@@ -206,6 +208,7 @@ class FoundBackup:
             etcd_version=matching_at(document, "manifest.etcd.version", _VERSION),
             encrypted=field_at(document, "manifest.data.file", str, "").endswith(".age"),
             skipped=texts_at(document, "skipped"),
+            stream_missing="streamWarning" in document,
             target=Target.parse(document) if "targetRevision" in document else None,
             cluster_id=matching_at(document, "manifest.etcd.clusterID", _ID, ""),
         )

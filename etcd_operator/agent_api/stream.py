@@ -30,13 +30,15 @@ _TIMELINE = re.compile(r"([0-9a-f]{16})?")
 
 
 class NeedReason(StrEnum):
-    """Why the stream needs a new backup. With the first three, the newest writes can't be restored until then."""
+    """Why the stream needs a new backup. With the first four, the newest writes can't be restored until then."""
 
     NO_BASE = "NoBase"
     GAP = "Gap"
     NEW_TIMELINE = "NewTimeline"
+    VERSION_CHANGED = "VersionChanged"
     USERS_CHANGED = "UsersChanged"
     KEYS_CHANGED = "KeysChanged"
+    BASE_TOO_OLD = "BaseTooOld"
 
 
 class Method(StrEnum):
@@ -54,15 +56,23 @@ class Method(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Need:
-    """A request for a backup. `token` has 16 hexadecimal digits, and is the same until the need is met."""
+    """A request for a backup. `token` has 16 hexadecimal digits, and is the same until the need is met.
+
+    `message` says why the last backup hasn't met it, if that is known.
+    """
 
     reason: NeedReason
     token: str
+    message: str = ""
 
     @classmethod
     def parse(cls, document: Any) -> Self:
         """Parse `need`."""
-        return cls(NeedReason(field_at(document, "reason", str)), matching_at(document, "token", _TOKEN))
+        return cls(
+            NeedReason(field_at(document, "reason", str)),
+            matching_at(document, "token", _TOKEN),
+            field_at(document, "message", str, ""),
+        )
 
 
 @dataclass(frozen=True, slots=True)

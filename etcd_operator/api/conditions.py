@@ -214,6 +214,7 @@ class WarningReason(Word):
     UNEVEN_SPREAD = "UnevenSpread", "The loss of one node or zone would cost the quorum."
     RESTORE_IGNORED = "RestoreIgnored", "`bootstrap.restore` was set or changed after the cluster had started."
     SOURCE_STILL_RUNS = "SourceStillRuns", "The cluster was restored from a change stream that was still growing."
+    STREAM_MISSING = "StreamMissing", "The cluster was restored from a backup whose change stream the store lacks."
     UNUSED_VOLUMES = (
         "UnusedVolumes",
         "A restore or a removed member has left volumes, which the operator never deletes.",

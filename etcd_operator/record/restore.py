@@ -73,6 +73,7 @@ class Restore:
 
     If the source is a `volume`, there is no store. `source_cluster_id` is the cluster that had the data, if known, and
     `authentication` whether it is enabled in the data. With a `target`, the backup is the base of a change stream.
+    `stream_missed_at` is when the search found that the store lacks the backup's change stream.
 
     An EtcdRestore also records its `doubt`, the `unread` claims that may have newer data, and the `stored_revision`
     that it has found in the store, which the replayed volume has to reach.
@@ -95,6 +96,7 @@ class Restore:
     doubt: Doubt | None = None
     unread: tuple[str, ...] = ()
     stored_revision: int = 0
+    stream_missed_at: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,6 +122,7 @@ def read_restore(saved: Json, *, complete: bool) -> Restore:
         new_revision=saved["newRevision"],
         phase=RestorePhase.COMPLETE if complete else RestorePhase(saved["phase"]),
         missing_user=saved.get("missingUser", ""),
+        stream_missed_at=saved.get("streamMissedAt", ""),
         copies=tuple(saved.get("copies", ())),
         volume=volume and SourceVolume(*(volume[name] for name in _VOLUME_FIELDS)),
         source_cluster_id=saved.get("sourceClusterID", ""),
@@ -145,6 +148,7 @@ def restore_status(restore: Restore) -> Json:
     }
     optional = {
         "missingUser": restore.missing_user,
+        "streamMissedAt": restore.stream_missed_at,
         "copies": list(restore.copies),
         "volume": restore.volume and dict(zip(_VOLUME_FIELDS, astuple(restore.volume), strict=True)),
         "target": restore.target and dict(zip(_TARGET_FIELDS, astuple(restore.target), strict=True)),

@@ -61,9 +61,14 @@ def backup_after_dismissal(identity: Identity, uids: Iterable[str], at: datetime
     return body
 
 
+def base_prefix(identity: Identity) -> str:
+    """Return how the names of the backups begin that the change stream has asked for."""
+    return f"{identity.name}-base-"
+
+
 def base_backup(identity: Identity, token: str, at: datetime, *, restore_test: bool) -> Json:
     """Return the EtcdBackup that the change stream has asked for with `token`. The retention applies to it."""
-    body = _backup(identity, f"{identity.name}-base-{token}", {SLOT: timestamp(at)})
+    body = _backup(identity, f"{base_prefix(identity)}{token}", {SLOT: timestamp(at)})
     body["spec"]["restoreTest"] = restore_test
     return body
 

@@ -24,6 +24,7 @@ from etcd_operator.resources.agent import (
     with_work_space,
     work_volume,
 )
+from etcd_operator.resources.backup import base_prefix
 from etcd_operator.resources.client_pod import (
     about_pod,
     agent_labels,
@@ -150,7 +151,7 @@ def _pod(
     save = [*_save(observed, cluster, settings), *([f"--prepare={_WORK}"] if observed.spec.restore_test else [])]
     check = ["check", path, _WORK, f"--timeout={duration_text(settings.timeout)}"]
     prune = ["prune", path.rpartition("/")[0], *_retention(settings), *_source_of_restore(cluster)]
-    prune.append(f"--audit={observed.backup.meta.name}")
+    prune += [*_stream_retention(identity, settings), f"--audit={observed.backup.meta.name}"]
     recipients = (f"--recipient={key}" for key in store.recipients)
     agent_of = partial(agent_container, store=store, agent=agent, resources=settings.resources)
     work = {"name": "work", "mountPath": _WORK}
@@ -203,6 +204,15 @@ def _retention(settings: BackupSettings) -> list[str]:
     if settings.retention is None:
         return ["--keep-all"]
     return [f"--keep-{period}={count}" for period, count in sorted(settings.retention.items())]
+
+
+def _stream_retention(identity: Identity, settings: BackupSettings) -> Iterator[str]:
+    if settings.continuous is None:
+        return
+    # In a write-once bucket, the timeline's file keeps its first window.
+    yield f"--window={duration_text(settings.continuous.window)}"
+    if settings.schedule is None and settings.retention is None:
+        yield f"--base-prefix={base_prefix(identity)}"
 
 
 def _source_of_restore(cluster: Cluster) -> list[str]:

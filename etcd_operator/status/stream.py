@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_operator.agent_api.stream import NeedReason
@@ -21,6 +21,11 @@ if TYPE_CHECKING:
 
 _SLACK = timedelta(seconds=10)
 """Added to two intervals: a write isn't late while one upload is slow, or the stream moves to another member."""
+
+_OUTDATED_BASE = {
+    NeedReason.KEYS_CHANGED: "The encryption keys have changed since the last base snapshot.",
+    NeedReason.VERSION_CHANGED: "The last base snapshot comes from a newer version of etcd, which this one can't read.",
+}
 
 _SOURCE_WARNING_LASTS = timedelta(days=1)
 
@@ -86,7 +91,7 @@ def _verdict(report: StreamReport, settings: StreamSettings) -> tuple[Reason, st
     if is_late:
         cause = f"It can't follow etcd: {report.etcd_error}" if report.etcd_error else "It is catching up."
         return Reason.BEHIND, f"The change stream is more than {duration_text(limit)} behind. {cause}"
-    if not report.is_open:
+    if not report.is_open or (report.need is not None and report.need.reason in _OUTDATED_BASE):
         return _without_base(report)
     if report.test is not None and not report.test.passed:
         return Reason.STREAM_TEST_FAILED, f"The last restore test of the change stream failed: {report.test.message}"
@@ -95,6 +100,10 @@ def _verdict(report: StreamReport, settings: StreamSettings) -> tuple[Reason, st
 
 def _without_base(report: StreamReport) -> tuple[Reason, str]:
     remedy = "The operator takes a backup to start a new window."
+    if report.need is not None:
+        remedy = f"{report.need.message} {remedy}".strip()
+        if report.need.reason in _OUTDATED_BASE:
+            return Reason.NO_BASE, f"{_OUTDATED_BASE[report.need.reason]} {remedy}"
     if (gap := report.last_gap) is not None and report.need is not None and report.need.reason is NeedReason.GAP:
         missing = f"The change stream lacks the writes between {gap.from_time} and {gap.until_time}"
         return Reason.GAP, f"{missing} (revisions {gap.from_revision} to {gap.until_revision}). {remedy}"
@@ -149,4 +158,17 @@ def running_source(observed: Observation) -> str | None:
     return (
         f"The source of the restore, {restore.requested_path}, was still uploading changes. This cluster lacks its "
         f"writes after revision {restore.revision}. Make sure that applications use only one of the two clusters."
+    )
+
+
+def missing_stream(observed: Observation) -> str | None:
+    """Return a warning if a recent restore has used a backup without the change stream that it names."""
+    restore = observed.cluster.record.restore
+    if restore is None or not restore.stream_missed_at:
+        return None
+    if observed.at - datetime.fromisoformat(restore.stream_missed_at) > _SOURCE_WARNING_LASTS:
+        return None
+    return (
+        f"The store lacks the change stream of the restored backup {restore.path}. Any writes after revision "
+        f"{restore.revision} are missing. If the bucket is a copy, also copy its folder _streams, and restore again."
     )

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api import API_VERSION
 from etcd_operator.api.restore import FINAL_PHASES
-from kubectl_etcd import clusters, restore_options
+from kubectl_etcd import clusters, restore_options, streams
 from kubectl_etcd.clusters import name_of, namespace_of
 from kubectl_etcd.errors import ApiError, NotFoundError, PluginError, nearest
 from kubectl_etcd.follow import Progress, follow
@@ -112,6 +112,8 @@ def describe(health: Health, source: Source, restore: Json, context: str) -> Non
         ("Kept", "the name, the Service, the client Secret and the old volumes"),
     )
     table(rows, indent="  ", err=True)
+    if source.suffix in {"from-stream", "from-newest"} and (doubt := streams.doubt(health.cluster)):
+        warn(doubt)
     if health.cluster["spec"].get("paused") or not health.cluster["spec"]["replicas"]:
         warn(f"{health.name} is paused or has 0 replicas. The restore won't start until you resume it or scale it up")
 
@@ -157,6 +159,9 @@ def await_result(kube: Kube, health: Health, restore: Json, output: str | None, 
         later = clusters.typed(kube, health.cluster, "get", "etcdrestore", name, "--watch")
         follow(lambda: progress(current()), timeout=timeout, later=later)
         restore = current()
+        cluster = attempt(lambda: kube.get("etcdclusters", namespace_of(restore), health.name))
+        if not isinstance(cluster, ApiError) and cluster.get("status", {}).get("restore", {}).get("streamMissedAt"):
+            warn("the store lacks the change stream of the restored backup, so any later writes are missing")
     if output:
         document(restore, output)
     elif wait:

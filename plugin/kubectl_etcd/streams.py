@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import TYPE_CHECKING
 
+from etcd_operator.api.conditions import Reason
 from etcd_operator.api.stream import RestoreTarget
 from etcd_operator.api.times import timestamp
 from kubectl_etcd import clusters
@@ -54,6 +55,21 @@ def show(kube: Kube, health: Health) -> None:
         say(f"The last gap lasted from {gap['fromTime']} until {gap['untilTime']}.")
     if verdict["status"] != "True":
         say(Styled(verdict["reason"], WARN), f": {verdict['message']}")
+
+
+def doubt(cluster: Json) -> str:
+    """Return why a restore may find less of the stream than the user expects; otherwise an empty text."""
+    if "continuous" not in cluster["spec"].get("backup", {}):
+        return ""
+    if not windows(cluster):
+        return (
+            "the status has no window of the change stream. If the store lacks the stream, only a backup can be "
+            "restored, without the writes after it"
+        )
+    reason = clusters.condition(cluster, CONDITION).get("reason")
+    if reason in {Reason.STREAM_NOT_RUNNING, Reason.STREAM_UNREACHABLE, Reason.STORE_FAILING, Reason.HIBERNATED}:
+        return "the windows of the change stream may be outdated. The restore checks them in the store"
+    return ""
 
 
 def check_past(target: RestoreTarget, now: datetime) -> None:

@@ -18,14 +18,13 @@ ALL = (
         ("overlapping segments agree", "if seen.setdefault(number, found) != found:", "if False:"),
     ),
     *mutations(
-        "../backup/etcd_backup/catalog/streams.py",
-        ("a base is of its window's timeline", " and each.link.timeline == timeline and run.has", " and run.has"),
+        "../backup/etcd_backup/catalog/windows.py",
+        ("a base is of its window's timeline", " and each.link.timeline == timeline)", ")"),
         ("a backup from within a gap is no base", " and run.has(each.link.revision))", ")"),
     ),
     *mutations(
         "../backup/etcd_backup/catalog/targets.py",
         ("the latest write isn't one before a gap", " and view.windows[-1].run == view.runs[-1] else", " else"),
-        ("a revision that was caught up has no time", "elif entry.live and marked", "elif marked"),
         ("a revision of two timelines is refused", "if len(fitting) > 1 or (", "if False and ("),
         ("a discarded revision is refused", "(fitting and may_be_reused(", "(False and may_be_reused("),
         ("a time of two UIDs is refused", "in fitting})) > 1", "in fitting})) > 9"),
@@ -36,10 +35,16 @@ ALL = (
         ),
     ),
     *mutations(
+        "../backup/etcd_backup/catalog/moments.py",
+        ("a revision that was caught up has no time", "(entry.live and marked", "(marked"),
+        ("a time during a clock's step back is refused", "if is_past and before_step:", "if False:"),
+        ("a time that a clock showed twice is refused", "if number > revision and time <", "if False and time <"),
+    ),
+    *mutations(
         "../backup/etcd_backup/catalog/stream_retention.py",
-        ("the newest writes outlast the window", "if is_tip or pinned or ended", "if pinned or ended"),
-        ("the segments of a running restore stay", "if is_tip or pinned or ended", "if is_tip or ended"),
-        ("segments stay while a base may be unreadable", "if not any(each.unreadable for each in backups)", "if True"),
+        ("the newest writes outlast the window", "if is_tip or pinned or run", "if pinned or run"),
+        ("the segments of a running restore stay", "if is_tip or pinned or run", "if is_tip or run"),
+        ("segments stay while a base may be unreadable", "if any(each.unreadable for each in backups)", "if False"),
     ),
     *mutations(
         "../backup/etcd_backup/commands/prune.py",

@@ -31,6 +31,8 @@ class Timeline:
     pod: str = ""
     after_gap: bool = False
     owner: str = ""
+    outdated: tuple[str, int] = ("", 0)
+    """Why the first so many EtcdBackups aren't enough."""
 
     def until(self, *, revision=None, time=None):
         """Return the writes up to a revision or a time, or else all."""
@@ -112,4 +114,7 @@ def answer(nodes):
     if timeline.after_gap:
         found["lastGap"] = {"fromTime": TIME, "fromRevision": 1, "untilTime": TIME, "untilRevision": 2}
     need = {"reason": "Gap" if timeline.after_gap else "NoBase", "token": name}
+    saved = sum("clusterID" in each.get("status", {}) for each in nodes.server.list(Kind.BACKUP))
+    if found["windows"] and saved <= timeline.outdated[1]:
+        return found | {"need": {"reason": timeline.outdated[0], "token": f"{saved:016x}"[::-1]}}
     return found if found["windows"] else found | {"need": need}

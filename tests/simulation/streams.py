@@ -89,6 +89,19 @@ def _miss_writes(world):
         world.write(b"missed-%d" % number, b"")
 
 
+def _outdate(why):
+    def do(world):
+        store = world.nodes.store
+        world.nodes.store = replace(store, stream=replace(store.stream, outdated=(why, 1)))
+
+    return Event(f"the stream needs a base: {why}", _streaming, do)
+
+
+def _needs_nothing(world):
+    outcomes.healthy(3)(world)
+    require(world, "need" not in streamer.answer(world.nodes), "the stream still needs a base")
+
+
 def _lose_its_node(world):
     world.nodes.power_off(world.server.get(Kind.POD, NAMESPACE, POD)["spec"]["nodeName"])
 
@@ -112,6 +125,10 @@ _HIBERNATE = events.change("the cluster hibernates", {"replicas": 0}, when=_stre
 
 ALL = (
     _scenario("a stream gets its base without a schedule", _ends("Streaming", _HEALTHY)),
+    *(
+        _scenario(f"a stream gets a new base for {why}", _ends("Streaming", _needs_nothing, backups=2), _outdate(why))
+        for why in ("BaseTooOld", "VersionChanged")
+    ),
     _scenario("a stream hibernates", _ends("Hibernated", _keeps_its_window), _HIBERNATE),
     _scenario(
         "a stream is switched off",

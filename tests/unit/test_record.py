@@ -51,6 +51,7 @@ RESTORE = Restore(
     VOLUME,
     "ab",
     authentication=True,
+    stream_missed_at="2026-12-17T06:00:00Z",
     target=StreamPoint("revision 2", "t", 4, arriving=True),
     doubt=Doubt.COPIED,
     unread=("e",),

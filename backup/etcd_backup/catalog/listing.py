@@ -43,7 +43,7 @@ class Backup:
     `manifest` is None if it can't be read, and `problem` says what is wrong with the objects themselves. `test` is the
     restore test of exactly the data that the manifest names. `skipped` are newer backups that can't be restored.
     `unreadable` is why the store didn't return the manifest or the test, which says nothing about the backup. `written`
-    is when the manifest was stored.
+    is when the manifest was stored. `archived` is whether its data has the storage class of an archive.
     """
 
     path: BackupPath
@@ -53,6 +53,7 @@ class Backup:
     skipped: tuple[str, ...] = ()
     unreadable: StoreError | None = None
     written: datetime | None = None
+    archived: bool = False
 
     @property
     def state(self) -> State:
@@ -244,7 +245,7 @@ def _read(store: Store, path: BackupPath, objects: dict[str, StoredObject]) -> B
         problem = f"its data object {manifest.data.file} is missing"
     elif data.size != manifest.data.size:
         problem = f"its data object has {data.size} bytes instead of {manifest.data.size}"
-    backup = replace(backup, manifest=manifest, problem=problem)
+    backup = replace(backup, manifest=manifest, problem=problem, archived=data is not None and data.archived)
     try:
         return (
             replace(backup, test=read_test(store, manifest, objects[RESTORE_TEST].key))

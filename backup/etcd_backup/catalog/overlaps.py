@@ -14,14 +14,15 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from etcd_backup.catalog.listing import Backup
-    from etcd_backup.catalog.streams import Run, Segment, Window
+    from etcd_backup.catalog.streams import Run, Segment
+    from etcd_backup.catalog.windows import Obstacles, Window
     from etcd_backup.formats.timeline import StreamPath, Timeline
     from etcd_backup.store.s3 import Store
 
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """A timeline, or its part from some base on."""
+    """A timeline, or its part from some base on. `segments` are those from a base to some way beyond a target."""
 
     path: StreamPath
     timeline: Timeline
@@ -29,6 +30,9 @@ class View:
     runs: list[Run]
     windows: list[Window]
     arriving: bool
+    last: Segment | None
+    obstacles: Obstacles
+    offered: list[Window]
 
 
 def may_be_reused(revision: int, view: View, views: Sequence[View], backups: Sequence[Backup]) -> bool:

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from etcd_backup.errors import DamagedError, InputError
+from etcd_backup.errors import DamagedError, InputError, RejectedError
 from etcd_backup.formats import segment as formats
 from etcd_backup.formats.segment import CAUGHT_UP, LEASE, LIVE, MARK, by_revision, frames_of, marked_revision, parsed
 from etcd_operator.etcd import rpc_pb2
@@ -98,6 +98,23 @@ def read_entries(
         seen = {number: found for number, found in seen.items() if number >= repeated_from}
 
 
+def can_read(store: Store, segment: Segment, identities: Sequence[Any]) -> bool:
+    """Return whether a segment can be downloaded and opened. Raises StoreError if the store doesn't answer."""
+    try:
+        _download(store, segment, identities)
+    except (DamagedError, InputError, RejectedError):
+        return False
+    return True
+
+
+def require_stored(store: Store, segment: Segment) -> None:
+    """Raise unless the store returns the first byte of a segment. That needs no key."""
+    with _naming(segment):
+        if not segment.size:
+            raise DamagedError("it is empty")
+        store.read_range(segment.key, 0, 1, lambda _: None)
+
+
 def _entries(name: formats.Name, content: bytes) -> Iterator[Revision | Mark | rpc_pb2.Lease]:
     last = name.first - 1
     for kind, time, data in frames_of(content):
@@ -150,8 +167,7 @@ def _download(store: Store, segment: Segment, identities: Sequence[Any]) -> byte
         raise DamagedError(f"it has {segment.size} bytes")
     blocks: list[bytes] = []
     store.read_range(segment.key, 0, segment.size, blocks.append)
-    identity = f"{segment.folder.rpartition('/')[2]}/{segment.name}"
-    return formats.unpack(identity, b"".join(blocks), identities, segment.name.size)
+    return formats.unpack(segment.file, b"".join(blocks), identities, segment.name.size)
 
 
 @contextmanager

@@ -4,14 +4,19 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from datetime import timedelta
+from itertools import chain, pairwise
 from typing import TYPE_CHECKING
 
 from etcd_backup.catalog.listing import State, not_replaced
-from etcd_backup.catalog.streams import is_superseded, last_of, runs_of, windows_of
+from etcd_backup.catalog.streams import Run, is_superseded
+from etcd_backup.catalog.windows import Survey, windows_of
+from etcd_backup.formats.manifest import minor_version
+from etcd_backup.formats.segment import nanoseconds
+from etcd_backup.formats.stream_notes import FINDINGS
 from etcd_operator.agent_api.retention import GRACE_HOURS
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
     from datetime import datetime
 
     from etcd_backup.catalog.listing import Backup
@@ -23,17 +28,42 @@ if TYPE_CHECKING:
 _GRACE = timedelta(hours=GRACE_HOURS)
 
 
+@dataclass(frozen=True, slots=True)
+class Cut:
+    """The segments of a run that are older than `old` and come before all of `floors`, or with None the whole run."""
+
+    timeline: str
+    run: Run
+    floors: Sequence[Manifest] | None
+    old: datetime
+
+    def select(self, segments: Iterable[Segment]) -> Iterator[Segment]:
+        """Yield them from a listing that begins with the run. The last one of a run that stays says where it ends."""
+        end = min((each.link.revision for each in self.floors or () if each.link), default=self.run.last)
+        for segment, following in pairwise(chain(segments, [None])):
+            if segment is None or segment.name.last > end:
+                return
+            is_inner = following is not None and self.run.has(following.name.last)
+            is_unneeded = self.floors is None or (is_inner and all(_precedes(segment, each) for each in self.floors))
+            if is_unneeded and segment.modified < self.old:
+                yield segment
+
+
 @dataclass(slots=True)
 class StreamPlan:
-    """The `bases` must stay. The `segments`, oldest first, and then the `timelines` can be deleted."""
+    """The `bases` must stay. The `cuts`, oldest first, and then the small `files` can be deleted.
 
+    `lost` are the names of the backups that the last audit couldn't read.
+    """
+
+    lost: set[str] = field(default_factory=set)
     bases: set[BackupPath] = field(default_factory=set)
-    segments: list[Segment] = field(default_factory=list)
-    timelines: list[Timeline] = field(default_factory=list)
+    cuts: list[Cut] = field(default_factory=list)
+    files: list[str] = field(default_factory=list)
 
 
 def plan_stream(
-    stream: Mapping[Timeline, Sequence[Segment]],
+    stream: Mapping[Timeline, Survey],
     backups: Sequence[Backup],
     window: timedelta,
     now: datetime,
@@ -45,31 +75,35 @@ def plan_stream(
     they are needed, as backups do, because a restore may have begun.
     """
     plan, start = StreamPlan(), now - window
-    runs = {timeline: runs_of(each.name for each in segments) for timeline, segments in stream.items()}
-    windows = {(each, it.run): it.bases for each in stream for it in windows_of(each.id, runs[each], backups)}
+    windows = {(each, it.run): it.bases for each in stream for it in windows_of(each.id, stream[each].runs, backups)}
     usable = (each for each in not_replaced(backups) if each.state in (State.VERIFIED, State.UNTESTED))
     newest = next((each.manifest for each in usable), None)
-    superseded = {each for each in stream if newest and is_superseded(each, stream[each], newest)}
+    superseded = {each for each in stream if newest and is_superseded(each, stream[each].last, newest)}
     tip = next((each for each in reversed(windows) if each[0] not in superseded), None)
-    for timeline, segments in stream.items():
-        unneeded: list[Segment] = []
-        for run in runs[timeline]:
-            own, bases = [each for each in segments if run.has(each.name.last)], windows.get((timeline, run), ())
-            ended, is_tip = max(each.modified for each in own), (timeline, run) == tip
+    plan.lost.update(name for each in stream.values() for name in each.obstacles.findings.backups)
+    old, remaining = start - _GRACE, set[str]()
+    for timeline, found in stream.items():
+        for run in found.runs:
+            bases, is_tip = windows.get((timeline, run), ()), (timeline, run) == tip
             pinned = [each for each in bases if str(each.path) in keep_paths]
-            if bases and (is_tip or ended >= start):
-                plan.bases.update(_needed_bases(bases, start))
-            if is_tip or pinned or ended >= start - _GRACE:
-                floors = [*pinned, _base_at(bases, start - _GRACE)] if bases else []
-                unneeded += _before(own, floors, start - _GRACE)
-            else:
-                unneeded += own
-        plan.segments += unneeded if not any(each.unreadable for each in backups) else ()  # it may be a base
-    deleted = set(plan.segments)
-    for timeline, segments in stream.items():  # a later one never goes first: an earlier one would become the newest
-        if timeline.created >= start - _GRACE or not deleted.issuperset(segments) or timeline not in superseded:
+            intact = [each for each in bases if each.path.name not in plan.lost] or bases
+            if bases and (is_tip or run.stored >= nanoseconds(start)):
+                plan.bases.update(_needed_bases(bases, start), _needed_bases(intact, start))
+            floors = None
+            if is_tip or pinned or run.stored >= nanoseconds(old):
+                floors = [*pinned, _base_at(bases, old), _base_at(intact, old)] if bases else []
+                remaining.add(timeline.id)
+            plan.cuts.append(Cut(timeline.id, run, floors, old))
+        for offered in windows_of(timeline.id, found.sound, backups, found.obstacles):
+            plan.bases.update(each.path for each in offered.bases[:1] if each.created > start)
+    if any(each.unreadable for each in backups):  # it may be a base
+        return StreamPlan(plan.lost, plan.bases)
+    for timeline, found in stream.items():  # a later one never goes first: an earlier one would become the newest
+        if timeline.created >= old or timeline.id in remaining or timeline not in superseded:
             break
-        plan.timelines.append(timeline)
+        plan.files += [*(it.file for it in found.obstacles.transitions if it.timeline == timeline.id), timeline.file]
+    else:
+        plan.files.append(FINDINGS)
     return plan
 
 
@@ -78,23 +112,22 @@ def _base_at(bases: Sequence[Manifest], moment: datetime) -> Manifest:
 
 
 def _needed_bases(bases: Sequence[Manifest], start: datetime) -> set[BackupPath]:
-    """The base of the window's first moment, and the first of each later day: one of them takes its place."""
+    """The base of the window's first moment, and the first of each later day: one of them takes its place.
+
+    The first base with other keys or another version of etcd stays, too, because the one before can't replace it.
+    """
     firsts = {each.created.date(): each.path for each in reversed(bases)}
     return {
         _base_at(bases, start).path,
         *(it.path for it in bases if it.created > start and it.path in firsts.values()),
+        *(it.path for before, it in pairwise(bases) if it.created > start and _kind(it) != _kind(before)),
     }
 
 
-def _before(segments: Sequence[Segment], bases: Sequence[Manifest], old: datetime) -> Iterator[Segment]:
-    """Yield the old segments of a run that come before all of `bases`. The last one says where the run ends."""
-    last = last_of(segments)
-    for segment in segments:
-        if segment is not last and segment.modified < old and all(_precedes(segment, each) for each in bases):
-            yield segment
+def _kind(base: Manifest) -> object:
+    return set(base.recipients), minor_version(base.source.version)
 
 
 def _precedes(segment: Segment, base: Manifest) -> bool:
     name, linked = segment.name, base.link.revision if base.link else 0
-    is_idle = name.first > name.last  # an idle cluster has one of these for each minute
-    return name.last < linked or (is_idle and name.last == linked and segment.modified < base.created)
+    return name.last < linked or (not name.has_events and name.last == linked and segment.modified < base.created)

@@ -31,6 +31,8 @@ _LONG = frozenset(
         "largest",
         "context",
         "recipients",
+        "streamEnd",
+        "streamProblem",
         "deleted",
         "expired",
         "leftovers",

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.deleted import why_missing
 from etcd_backup.catalog.listing import Backup, State, find, not_replaced
-from etcd_backup.catalog.targets import LATEST, Wanted, resolve
+from etcd_backup.catalog.targets import LATEST, Wanted, missing_stream, resolve
 from etcd_backup.errors import (
     DamagedError,
     InputError,
@@ -98,6 +98,9 @@ def _resolved(
     target = resolve(store, backups, readable(found), wanted, identities, exact=exact)
     if target is not None and target.arriving and wanted in (None, LATEST):
         console.note("Warning: the source still uploads changes. Its later writes won't be restored")
+    is_alone = wanted in (None, LATEST) and (target is None or not target.timeline)
+    if is_alone and (warning := missing_stream(store, readable(found), backups)):
+        console.report({"streamWarning": warning}, f"Warning: {warning}")
     if target is None or target.base.path == found.path:
         return found, target
     return next(each for each in backups if each.path == target.base.path), target

@@ -56,6 +56,7 @@ def delete(console: Console, store: Store, path: str, *, force: bool, stream: bo
     click.option("--keep-all", is_flag=True, help="Keep all but those that were saved with --keep, after that time."),
     click.option("--keep-path", multiple=True, help="Keep the backup with this whole path, whatever the policy."),
     click.option("--window", help="Keep every moment of this time restorable. Default: the --window of `stream`."),
+    click.option("--base-prefix", help="Keep backups whose name begins with this only while the stream needs them."),
     click.option("--audit", help="First check that a restore would take the backup of this name, and the others."),
     click.option("--dry-run", is_flag=True, help="Only show what would be deleted."),
 )
@@ -67,13 +68,17 @@ def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run:
     from etcd_backup.commands import prune as pruning
 
     keep_path, newest = keep.pop("keep_path"), keep.pop("audit")
+    bases = "" if (text := keep.pop("base_prefix")) is None else checked_segment(text, what="--base-prefix")
     window = None if (text := keep.pop("window")) is None else options.window(text)
-    if newest is not None:
-        _audit(console, store, folder_of(path), checked_segment(newest, what="--audit"))
+    unchecked = (
+        () if newest is None else _audit(console, store, folder_of(path), checked_segment(newest, what="--audit"))
+    )
     counts = {name.removeprefix("keep_"): count for name, count in keep.items()}
     policy = Policy(last=sys.maxsize) if keep_all else Policy(**counts)
     keep_paths = [checked_path(each.strip("/"), what="--keep-path") for each in keep_path]
-    pruned = pruning.prune(store, folder_of(path), policy, dry_run=dry_run, keep_paths=keep_paths, window=window)
+    pruned = pruning.prune(
+        store, folder_of(path), policy, dry_run=dry_run, keep_paths=keep_paths, window=window, base_prefix=bases
+    )
     document = {
         "dryRun": dry_run,
         "deleted": [str(backup) for backup in pruned.backups],
@@ -83,9 +88,9 @@ def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run:
         "deletedSegments": pruned.segments,
         "locked": pruned.locked,
         "kept": list(pruned.kept),
-        "warnings": list(pruned.warnings),
+        "warnings": [*unchecked, *pruned.warnings],
     }
-    for warning in pruned.warnings:
+    for warning in (*unchecked, *pruned.warnings):
         console.note(f"Warning: {warning}")
     verb = "Would delete" if dry_run else "Deleted"
     lines = [f"{verb} {found}" for found in (*pruned.backups, *pruned.leftovers, *pruned.uploads)]
@@ -95,7 +100,8 @@ def prune(console: Console, store: Store, path: str, *, keep_all: bool, dry_run:
     console.result(document, "\n".join([*lines, f"Backups kept: {len(pruned.kept)}"]))
 
 
-def _audit(console: Console, store: Store, path: str, name: str) -> None:
+def _audit(console: Console, store: Store, path: str, name: str) -> tuple[str, ...]:
+    """Show the audit, and return its warnings."""
     from etcd_backup.commands.audit import audit
 
     cluster, _, uid = path.rpartition("/")
@@ -106,6 +112,7 @@ def _audit(console: Console, store: Store, path: str, name: str) -> None:
     if found.other_keys:
         lines.append(f"Backups that need an earlier key: {found.other_keys}")
     console.result({"audit": found.to_json()}, "\n".join(lines))
+    return found.warnings
 
 
 COMMANDS = (delete, prune)

@@ -83,7 +83,7 @@ def history(console: Console, access: Access, **values: Any) -> None:
         if since is not None and stream is not None:
             after = stream.revision_before(nanoseconds(since)) or after
         parts = list(dropwhile(lambda each: each.source is None, _spans(stream, max(after, 1), now, oldest)))
-        streamed = stream.spans(max(after, 1)) if stream else []
+        starts = stream.starts(max(after, 1)) if stream else []
         every = _changes(live, stream, keys, parts)
         changes = (each for each in every if since is None or each.time is None or each.time >= since)
         if values["each_key"] or values["values"]:
@@ -94,7 +94,7 @@ def history(console: Console, access: Access, **values: Any) -> None:
         "source": STREAM if any(each.source == STREAM for each in parts) else ETCD,
         "clusterID": live.cluster_id,
         "revision": now,
-        "oldestRevision": min([oldest, *(start for start, _ in streamed)]),
+        "oldestRevision": min([oldest, *starts]),
         "after": parts[0].after if parts else now,
         "gaps": [[each.after + 1, each.last] for each in parts if each.source is None],
         "warnings": (warnings := stream.warnings if stream else []),

@@ -93,6 +93,8 @@ def save(console: Console, store: Store, access: Access, cluster: str, **values:
             f"stored as {size(manifest.data.size)} in {manifest.seconds:.1f} s"
         )
     _warn_of(console, manifest.comparison)
+    if manifest.link_problem:
+        console.note(f"Warning: the backup isn't a base for the change stream: {manifest.link_problem}")
     if values["verify"]:
         try:
             test = _test_of(console, store, saved, request.reader, values)

@@ -15,7 +15,9 @@ from etcd_backup.catalog.listing import (
     read_catalog,
     unrelated_uids,
 )
+from etcd_backup.catalog.streams import stream_of
 from etcd_backup.commands.data_check import changed
+from etcd_backup.commands.stream_audit import audit_stream
 from etcd_backup.errors import BackupError, DamagedError, RejectedError, StoreError
 from etcd_backup.formats.layout import EXPIRED, RESTORE_TEST
 from etcd_backup.formats.manifest import write_time
@@ -44,6 +46,7 @@ class Audit:
     that makes the path ambiguous. `lost` says of each backup that can't be relied on why. `verified` is the time of the
     newest one that has passed a test, is intact, and has the recipients of the new one. `other_keys` counts the
     encrypted ones that have none of these recipients. Object Lock protects the new one until `locked_until`.
+    `warnings` say what wasn't checked.
     """
 
     problem: str
@@ -52,6 +55,7 @@ class Audit:
     verified: datetime | None = None
     other_keys: int = 0
     locked_until: datetime | None = None
+    warnings: tuple[str, ...] = ()
 
     def to_json(self) -> dict[str, Any]:
         """The audit as a JSON object."""
@@ -89,6 +93,8 @@ def audit(store: Store, path: BackupPath) -> Audit:
     new = next((each.manifest for each in named if each.path == path), None)
     if new is None:
         return Audit(f"the store doesn't return the manifest of {path}")
+    leaving = [each for each in named if each.path.uid == path.uid and each.path.key(EXPIRED) in marks]
+    certain = [each for each in lost if each not in refusals or not _is_unanswered(refusals[each])]
     intact = [(each.state, each.manifest) for each in not_replaced(own) if each.manifest and each.path not in lost]
     keys, data = _keys(new), None if path in lost else store.stat(path.key(new.data.file))
     tested = (each.created for state, each in intact if state is State.VERIFIED and _keys(each) == keys)
@@ -99,11 +105,25 @@ def audit(store: Store, path: BackupPath) -> Audit:
         earlier=tuple(tuple(each for each in named if each.path.uid == uid) for uid in newest_first),
         lost=tuple(f"{each.name}: {why}" for each, why in lost.items()),
         locked_until=None if data is None else data.locked_until,
+        warnings=_check_stream(store, new, named, certain, leaving),
         verified=max(tested, default=None),
         other_keys=sum(
             bool(each.manifest and each.manifest.recipients and not keys & _keys(each.manifest)) for each in own
         ),
     )
+
+
+def _check_stream(
+    store: Store, new: Manifest, backups: Sequence[Backup], lost: Sequence[BackupPath], expired: Sequence[Backup]
+) -> tuple[str, ...]:
+    """Audit the change stream, and return why that has failed. An expired backup remains a base until it is deleted."""
+    try:
+        refusals = _refusals(store, [each for each in expired if each.manifest and each.manifest.link][:_PROBED])
+        refused = (path for path, error in refusals.items() if not _is_unanswered(error))
+        audit_stream(store, stream_of(new), backups, [each.name for each in (*lost, *refused)])
+    except (StoreError, DamagedError) as error:
+        return (f"the change stream wasn't audited: {error}",)
+    return ()
 
 
 def _problem(backups: Sequence[Backup], new: Manifest) -> str:

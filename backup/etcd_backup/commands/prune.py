@@ -10,8 +10,17 @@ from etcd_backup.catalog.listing import Backup, State, not_replaced, read_catalo
 from etcd_backup.catalog.retention import Policy, expired
 from etcd_backup.catalog.stream_retention import StreamPlan, plan_stream
 from etcd_backup.catalog.streams import scan_segments, timelines_if_allowed
-from etcd_backup.commands.streams import delete_segments
-from etcd_backup.errors import DamagedError, LockedError, NotFoundError, RefusedError, RejectedError, StoreError
+from etcd_backup.catalog.windows import read_obstacles, survey
+from etcd_backup.commands.streams import prune_stream
+from etcd_backup.errors import (
+    DamagedError,
+    DeniedError,
+    LockedError,
+    NotFoundError,
+    RefusedError,
+    RejectedError,
+    StoreError,
+)
 from etcd_backup.formats.layout import EXPIRED, MANIFEST, NOTES, RESTORE_TEST, BackupPath, split_key
 from etcd_backup.formats.manifest import read_manifest
 from etcd_backup.formats.timeline import StreamPath
@@ -56,12 +65,14 @@ def prune(
     dry_run: bool,
     keep_paths: Collection[str] = (),
     window: timedelta | None = None,
+    base_prefix: str = "",
 ) -> Pruned:
     """Delete the backups of one cluster that `policy` doesn't keep, and what earlier runs and failed saves left there.
 
     A backup is only marked at first, so that a restore that has begun can finish. Hours later its manifest is deleted,
     and its data with the next run. The backups at `keep_paths` stay in any case. So do those that the change stream
-    needs for its `window`, which is by default that of its streamer.
+    needs for its `window`, which is by default that of its streamer. Backups whose name begins with `base_prefix`
+    were taken only for the stream, so the policy doesn't keep them.
 
     Raises NotFoundError if there is nothing at `path`, and RefusedError if the path fits several clusters.
     """
@@ -73,9 +84,12 @@ def prune(
         raise NotFoundError(f"there is nothing to prune at {path}")
     if len(clusters) > 1 or not f"{clusters[0]}/".startswith(f"{path}/"):
         raise RefusedError(f"{path} is not exactly one cluster: name one of {', '.join(clusters)}")
-    unneeded = [backup for backup in expired(backups, policy, listing.time) if str(backup) not in keep_paths]
     stream_path = StreamPath(ours[0].cluster, ours[0].uid)
     stream = _plan_stream(store, stream_path, backups, window, listing, keep_paths)
+    uncovered = _expired(backups, policy, listing, stream.lost)
+    replaceable = _expired(backups, Policy(last=1), listing, stream.lost) if base_prefix else []
+    obsolete = [each for each in replaceable if each.name.startswith(base_prefix) and each not in uncovered]
+    unneeded = [backup for backup in (*uncovered, *obsolete) if str(backup) not in keep_paths]
     unneeded = [backup for backup in unneeded if backup not in stream.bases]
     unreadable = {backup.path for backup in backups if backup.unreadable}  # each may be the newest verified one
     doubtful = _doubtful(backups)
@@ -99,26 +113,50 @@ def prune(
     if not dry_run:
         for key in revoked:  # first, because an old mark would leave no time for a restore
             successors.withdraw(store, key, b"revoked\n")
-        locked = [backup for backup in to_delete if not _delete_backup(store, backup, listing)]
+        locked, denied = _delete_backups(store, to_delete, obsolete, listing)
+        warnings += (f"obsolete base backups stay: {error}" for error in list(denied.values())[:1])
         for backup in unneeded:
             if backup not in marked:
                 successors.write(store, backup.key(EXPIRED), b"")
         stay = [key for key in leftovers if not _delete_unless_locked(store, key)]
-        to_delete = [backup for backup in to_delete if backup not in locked]
+        to_delete = [backup for backup in to_delete if backup not in locked and backup not in denied]
         leftovers = [key for key in leftovers if key not in stay]
         for key, upload, _ in uploads:
             store.abort_upload(key, upload)
-        _prune_stream(store, stream_path, stream)
+    segments = prune_stream(store, stream_path, stream, dry_run=dry_run)
     return Pruned(
         backups=tuple(to_delete),
         expired=tuple(backup for backup in unneeded if backup not in to_delete),
         leftovers=(*leftovers, *revoked),
-        locked=len(locked) + len(stay),
+        locked=len(locked) + len(stay) + segments.locked,
         uploads=tuple(key for key, _, _ in uploads),
         kept=tuple(backup.path.name for backup in backups if backup.path not in unneeded),
-        warnings=tuple(warnings),
-        segments=len(stream.segments),
+        warnings=(*warnings, *segments.warnings),
+        segments=segments.deleted,
     )
+
+
+def _expired(backups: Sequence[Backup], policy: Policy, listing: Listing, lost: Collection[str]) -> list[BackupPath]:
+    """As `expired`, but a backup that the audit has found `lost` takes the place of no other."""
+    found = expired(backups, policy, listing.time)
+    without = expired([each for each in backups if each.path.name not in lost], policy, listing.time) if lost else found
+    return [each for each in found if each.name in lost or each in without]
+
+
+def _delete_backups(
+    store: Store, paths: Sequence[BackupPath], optional: Collection[BackupPath], listing: Listing
+) -> tuple[list[BackupPath], dict[BackupPath, DeniedError]]:
+    """Return the backups that are locked, and the `optional` ones whose deletion is denied."""
+    locked, denied = list[BackupPath](), dict[BackupPath, DeniedError]()
+    for path in paths:
+        try:
+            if not _delete_backup(store, path, listing):
+                locked.append(path)
+        except DeniedError as error:
+            if path not in optional:
+                raise
+            denied[path] = error
+    return locked, denied
 
 
 def _delete_backup(store: Store, path: BackupPath, listing: Listing) -> bool:
@@ -149,14 +187,9 @@ def _plan_stream(
 ) -> StreamPlan:
     if not (timelines := timelines_if_allowed(store, path, backups)):
         return StreamPlan()
-    stream = {each: list(scan_segments(store, path, each.id)) for each in timelines}
+    obstacles = read_obstacles(store, path)
+    stream = {each: survey(scan_segments(store, path, each.id), obstacles) for each in timelines}
     return plan_stream(stream, backups, window or timedelta(seconds=timelines[-1].window), listing.time, keep_paths)
-
-
-def _prune_stream(store: Store, path: StreamPath, plan: StreamPlan) -> None:
-    delete_segments(store, plan.segments)
-    for timeline in plan.timelines:
-        store.delete(path.key(timeline.file))
 
 
 def _doubtful(backups: Sequence[Backup]) -> list[BackupPath]:

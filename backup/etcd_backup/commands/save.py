@@ -16,7 +16,16 @@ from etcd_backup.etcd.compare import sources
 from etcd_backup.etcd.members import find_members, read_snapshot
 from etcd_backup.formats.bbolt import RevisionScan
 from etcd_backup.formats.layout import MANIFEST, BackupPath, snapshot_file
-from etcd_backup.formats.manifest import DataObject, Manifest, Snapshot, Source, encode, read_manifest, write_time
+from etcd_backup.formats.manifest import (
+    DataObject,
+    Manifest,
+    Snapshot,
+    Source,
+    encode,
+    minor_version,
+    read_manifest,
+    write_time,
+)
 from etcd_backup.formats.snapshot import HashCheck
 from etcd_backup.formats.timeline import StreamPath
 from etcd_backup.pipeline import Pipeline, StalledError
@@ -85,7 +94,8 @@ def save(store: Store, access: Access, request: Request, progress: Callable[[int
         recipients.append(request.reader.to_public())
     if request.uid is not None and (found := _existing(store, BackupPath(request.cluster, request.uid, request.name))):
         return _required(found, request)
-    members = find_members(access)
+    # During a change of version, all members can read the snapshot of the lowest one.
+    members = sorted(find_members(access), key=lambda each: minor_version(each.version))
     path = BackupPath(request.cluster, request.uid or members[0].cluster_id, request.name)
     if request.uid is None and (found := _existing(store, path)):
         return _required(found, request)
@@ -155,7 +165,7 @@ class _Attempt:
         return self._publish(manifest)
 
     def _upload(self, upload: Upload, file: str, progress: Callable[[int, int], None]) -> Manifest:
-        link = link_of(self.store, StreamPath(self.path.cluster, self.path.uid), self.access, self.member)
+        linking = link_of(self.store, StreamPath(self.path.cluster, self.path.uid), self.access, self.member)
         started = time.monotonic()
         upload.begin()
         snapshot = self._transfer(upload, progress)
@@ -181,7 +191,9 @@ class _Attempt:
             request_id=self.request.request_id,
             context=self.request.context,
             comparison=self.comparison,
-            link=link,
+            link=linking.link,
+            stream_end=linking.end,
+            link_problem=linking.problem,
         )
 
     def _publish(self, manifest: Manifest) -> Saved:

@@ -3,58 +3,69 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from etcd_backup.catalog.streams import (
     Segment,
+    first_segments,
     gaps_of,
     is_arriving,
-    last_of,
+    newest_segment,
     read_test_result,
     read_timelines,
-    runs_of,
     scan_segments,
     stream_of,
-    windows_of,
 )
-from etcd_backup.errors import DamagedError, NotFoundError, RefusedError, RejectedError
-from etcd_backup.formats.layout import STREAMS
+from etcd_backup.catalog.windows import Obstacles, Survey, read_obstacles, windows_of
+from etcd_backup.errors import DamagedError, LockedError, NotFoundError, RefusedError, RejectedError
+from etcd_backup.formats.layout import STREAMS, split_number
 from etcd_backup.formats.segment import parse_name
-from etcd_backup.formats.timeline import TEST_REQUEST, TEST_RESULT, TIMELINES, StreamPath, described_id, split_key
+from etcd_backup.formats.stream_notes import FINDINGS, parse_transition
+from etcd_backup.formats.timeline import (
+    SMALL_FILES,
+    TEST_REQUEST,
+    TEST_RESULT,
+    TIMELINES,
+    StreamPath,
+    described_id,
+    split_key,
+)
 from etcd_backup.store import successors
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from etcd_backup.catalog.listing import Backup
-    from etcd_backup.catalog.streams import Run
+    from etcd_backup.catalog.stream_retention import StreamPlan
     from etcd_backup.store.s3 import Listing, Store, StoredObject
 
 _CONNECTIONS = 8
 
 
 @dataclass(slots=True)
-class _Totals:
-    segments: int = 0
-    size: int = 0
-    runs: list[Run] = field(default_factory=list)
-    last: Segment | None = None
+class Deletion:
+    """How many segments were deleted, how many objects the bucket still locks, and why others stay."""
 
-    def add(self, segment: Segment) -> None:
-        self.segments, self.size = self.segments + 1, self.size + segment.size
-        self.runs, self.last = runs_of([segment.name], self.runs), last_of([segment, self.last or segment])
+    deleted: int = 0
+    locked: int = 0
+    warnings: tuple[str, ...] = ()
 
 
 def list_streams(store: Store, path: str, backups: Sequence[Backup], listing: Listing) -> list[dict[str, Any]]:
     """Return a document for each stream below `path`, whose `backups` come from `listing`."""
-    found: dict[StreamPath, dict[str, _Totals]] = {}
+    found: dict[StreamPath, dict[str, Survey]] = {}
+    obstacles: dict[StreamPath, Obstacles] = {}
     for item in _objects(store, path, backups, listing):
         if (parts := split_key(item.key)) is not None:
             totals, (timeline, _, file) = found.setdefault(parts[0], {}), parts[1].partition("/")
             if name := parse_name(file):
-                segment = Segment(parts[0].key(timeline), name, item.size, item.modified)
-                totals.setdefault(timeline, _Totals()).add(segment)
+                if parts[0] not in obstacles:
+                    obstacles[parts[0]] = read_obstacles(store, parts[0])
+                if timeline not in totals:
+                    totals[timeline] = Survey(obstacles[parts[0]])
+                totals[timeline].add(Segment(parts[0].key(timeline), name, item.size, item.modified, item.archived))
     return [_document(store, each, found[each], backups, listing) for each in sorted(found)]
 
 
@@ -74,22 +85,28 @@ def _objects(store: Store, path: str, backups: Sequence[Backup], listing: Listin
 
 
 def _document(
-    store: Store, path: StreamPath, totals: dict[str, _Totals], backups: Sequence[Backup], listing: Listing
+    store: Store, path: StreamPath, totals: dict[str, Survey], backups: Sequence[Backup], listing: Listing
 ) -> dict[str, Any]:
     test, problem = read_test_result(store, path), None
     try:
         timelines = read_timelines(store, path)
     except DamagedError as error:
         timelines, problem = [], str(error)
-    own = {each: totals.get(each.id, _Totals()) for each in timelines}
+    if lost := [each.file for each in timelines if each.is_inferred]:
+        problem = f"{path.key(lost[0])} is missing or unreadable. Its segments can still be restored"
+    own = {each: totals.get(each.id, Survey(Obstacles())) for each in timelines}
     return {
         "path": str(path),
         "problem": problem,
-        "segments": sum(each.segments for each in totals.values()),
+        "segments": sum(each.count for each in totals.values()),
         "sizeBytes": sum(each.size for each in totals.values()),
         "arriving": any(is_arriving(each.last, listing.time) for each in totals.values()),
-        "timelines": [{"id": each.id, "parent": each.parent, "gaps": gaps_of(own[each].runs)} for each in timelines],
-        "windows": [it.to_json() for each in timelines for it in windows_of(each.id, own[each].runs, backups)],
+        "timelines": [{"id": each.id, "parent": each.parent, "gaps": gaps_of(own[each].sound)} for each in timelines],
+        "windows": [
+            it.to_json()
+            for each in timelines
+            for it in windows_of(each.id, own[each].sound, backups, own[each].obstacles)
+        ],
         "streamTest": test and test.to_json(),
     }
 
@@ -99,24 +116,49 @@ def delete_stream(store: Store, path: StreamPath, *, force: bool) -> int:
 
     Raises RefusedError if a streamer still adds to it, unless `force` is true.
     """
-    files = {item.key.removeprefix(path.key("")): None for item in store.scan(path.folder)}
-    ids = dict.fromkeys(file.partition("/")[0] for file in files if parse_name(file.partition("/")[2]))
-    described = [file for file in files if described_id(file)]
-    if not ids and not described:
+    ids = [timeline for timeline, _ in first_segments(store, path)]
+    small = (
+        split_number(each.key.removeprefix(path.key("")))[0] for each in store.starting_with(path.key(SMALL_FILES))
+    )
+    files = [
+        it for it in small if described_id(it) or parse_transition(it) or it in (TEST_REQUEST, TEST_RESULT, FINDINGS)
+    ]
+    if not ids and not files:
         raise NotFoundError(f"there is no change stream at {path}: write CLUSTER/UID, as `etcd-backup list` shows it")
-    segments, now = [list(scan_segments(store, path, each)) for each in ids], store.list(path.key(TIMELINES)).time
-    if not force and any(is_arriving(last_of(each), now) for each in segments):
+    now = store.list(path.key(TIMELINES)).time
+    if not force and any(is_arriving(newest_segment(store, path, each, ()), now) for each in ids):
         raise RefusedError(f"segments of {path} still arrive: stop its streamer, or add --force")
     # From the beginning: if this is interrupted, the stream doesn't seem to end earlier than it did.
-    delete_segments(store, (segment for each in segments for segment in each))
-    for file in (*described, TEST_REQUEST, TEST_RESULT):
+    done = Deletion()
+    _delete_segments(store, (segment for each in ids for segment in scan_segments(store, path, each)), done)
+    for file in dict.fromkeys(files):
         successors.delete(store, path.key(file))
-    return sum(map(len, segments))
+    return done.deleted
 
 
-def delete_segments(store: Store, segments: Iterable[Segment]) -> None:
-    """Delete segments roughly in their order, and stop at the first failure."""
-    keys = [each.key for each in segments]
+def prune_stream(store: Store, path: StreamPath, plan: StreamPlan, *, dry_run: bool) -> Deletion:
+    """Carry out a plan. A store that refuses deletions only costs space, so that is no error."""
+    segments = (it for cut in plan.cuts for it in cut.select(scan_segments(store, path, cut.timeline, cut.run.start)))
+    if dry_run:
+        return Deletion(sum(1 for _ in segments))
+    done = Deletion()
+    try:
+        _delete_segments(store, segments, done)
+        for file in plan.files:
+            successors.delete(store, path.key(file))
+    except LockedError:  # later segments are younger, so their locks end later
+        done.locked = max(done.locked, 1) + sum(1 for _ in segments)
+    except RejectedError as error:
+        done.warnings = (f"old segments of the change stream stay: {error}",)
+    return done
+
+
+def _delete_segments(store: Store, segments: Iterator[Segment], done: Deletion) -> None:
+    """Delete segments roughly in their order, count them in `done`, and raise the first failure."""
     with ThreadPoolExecutor(_CONNECTIONS) as pool:
-        for start in range(0, len(keys), _CONNECTIONS):
-            list(pool.map(store.delete, keys[start : start + _CONNECTIONS]))
+        while calls := [pool.submit(store.delete, each.key) for each in islice(segments, _CONNECTIONS)]:
+            errors = [error for each in calls if (error := each.exception())]
+            done.deleted += len(calls) - len(errors)
+            done.locked += sum(isinstance(each, LockedError) for each in errors)
+            if errors:
+                raise errors[0]

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any, Self
 from etcd_backup.catalog.listing import read_catalog
 from etcd_backup.catalog.revisions import read_entries
 from etcd_backup.catalog.streams import (
-    bases_of,
     is_arriving,
     newest_segment,
     read_test_result,
@@ -24,11 +23,12 @@ from etcd_backup.catalog.streams import (
     stream_of,
 )
 from etcd_backup.catalog.targets import Resolved
+from etcd_backup.catalog.windows import bases_of, linked_to
 from etcd_backup.commands.fetch import fetch_for_test
 from etcd_backup.commands.fold import Fold
 from etcd_backup.errors import BackupError, DamagedError, EtcdError, InputError, StoreError
 from etcd_backup.etcd.members import ask, connected, count_keys, find_members, hash_of
-from etcd_backup.etcd.watch import TEST_SECONDS, lease_for_test
+from etcd_backup.etcd.watch import ANY_TEST, TEST_SECONDS, lease_for_test
 from etcd_backup.formats.key_hashes import hash_kv, live_digest
 from etcd_backup.formats.manifest import write_time
 from etcd_backup.formats.timeline import TEST_REQUEST, TEST_RESULT, TIMELINES, StreamPath
@@ -96,7 +96,14 @@ class Sample(AbstractContextManager["Sample"]):
         self._path = path
         self._ask("Lease/LeaseGrant", rpc_pb2.LeaseGrantRequest(ID=self._lease.ID, TTL=TEST_SECONDS))
         successors.write(store, path.key(TEST_REQUEST), f"{self._identity.to_public()}\n".encode())
-        self._first = self._await(path, last, lambda newest: newest != last and self._opens(newest))[-1]
+        signal = lease_for_test(self._access, ANY_TEST)
+        with suppress(EtcdError):  # another test has granted it
+            self._ask("Lease/LeaseGrant", rpc_pb2.LeaseGrantRequest(ID=signal, TTL=int(_ANSWER)))
+        try:
+            self._first = self._await(path, last, lambda newest: newest != last and self._opens(newest))[-1]
+        finally:
+            with suppress(EtcdError):
+                self._ask("Lease/LeaseRevoke", rpc_pb2.Lease(ID=signal))
 
     def _opens(self, segment: Segment) -> bool:
         with suppress(InputError):
@@ -156,7 +163,11 @@ def with_key(
     if manifest.link is None:
         return None
     path, timeline = stream_of(manifest), manifest.link.timeline
-    segments, backups = tuple(scan_segments(store, path, timeline)), read_catalog(store, str(path))[0]
+    backups = read_catalog(store, str(path))[0]
+    before = [each for each in linked_to(timeline, backups) if each.snapshot.revision < manifest.snapshot.revision]
+    alike = [each for each in before if each.recipients == manifest.recipients]
+    since = min(each.link.revision for each in (manifest, *alike[-1:]) if each.link)
+    segments = tuple(scan_segments(store, path, timeline, since))
     run = next((each for each in runs_of(it.name for it in segments) if each.has(manifest.link.revision)), None)
     if run is None:
         return None

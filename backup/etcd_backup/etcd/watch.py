@@ -27,6 +27,9 @@ MOST_BEHIND = 50_000
 TEST_SECONDS = 300
 """For how long a streamer also encrypts for the key of a test."""
 
+ANY_TEST = "any"
+"""In place of a key, it gives the lease that makes a streamer look for a request. Asking etcd costs no money."""
+
 TIMEOUT = 3.0
 _IN_FLIGHT = 32
 

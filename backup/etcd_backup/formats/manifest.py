@@ -90,6 +90,21 @@ class Link:
 
 
 @dataclass(frozen=True, slots=True)
+class StreamEnd:
+    """The IDs of the stream's timelines before the snapshot, oldest first, and the last segment of the newest one.
+
+    Unlike the dates of objects, this is the same in a copy of the bucket.
+    """
+
+    timelines: tuple[str, ...]
+    segment: str
+
+    def to_json(self) -> dict[str, Any]:
+        """The end as a JSON object."""
+        return {"timelines": list(self.timelines), "segment": self.segment}
+
+
+@dataclass(frozen=True, slots=True)
 class Manifest:
     """Describes one complete backup. A backup exists if and only if its manifest does.
 
@@ -99,6 +114,7 @@ class Manifest:
     that of the request for which it was saved, and `context` is whatever the caller wants to keep with it.
     `replaces_cluster_ids` are etcd's IDs of the clusters whose place this one has taken in a restore.
     `comparison` is None if the source was the only endpoint, and `link` if the cluster had no change stream.
+    `link_problem` says why there is no link although the cluster may have a stream.
     """
 
     path: BackupPath
@@ -117,6 +133,8 @@ class Manifest:
     replaces_cluster_ids: tuple[str, ...] = ()
     comparison: Comparison | None = None
     link: Link | None = None
+    stream_end: StreamEnd | None = None
+    link_problem: str = ""
 
     def to_json(self) -> dict[str, Any]:
         """The manifest as a JSON object."""
@@ -146,6 +164,8 @@ class Manifest:
             },
             **({} if self.comparison is None else {"comparison": self.comparison.to_json()}),
             **({} if self.link is None else {"stream": self.link.to_json()}),
+            **({} if self.stream_end is None else {"streamEnd": self.stream_end.to_json()}),
+            **({"streamProblem": self.link_problem} if self.link_problem else {}),
             "recipients": list(self.recipients),
             "retention": {"pinned": self.pinned, "expiresAt": self.expires and write_time(self.expires)},
             "lineage": {
@@ -212,6 +232,7 @@ def read_manifest(content: bytes, path: BackupPath) -> Manifest:
     expires = retention.optional("expiresAt", str)
     compared = document.child("comparison") if "comparison" in document.fields else None
     link = document.child("stream") if "stream" in document.fields else None
+    end = document.child("streamEnd") if "streamEnd" in document.fields else None
     return Manifest(
         path=path,
         created=document.time("createdAt"),
@@ -237,6 +258,8 @@ def read_manifest(content: bytes, path: BackupPath) -> Manifest:
         link=None
         if link is None
         else Link(link.get("timeline", str), link.get("revision", int), link.get("users", str)),
+        stream_end=None if end is None else StreamEnd(end.strings("timelines"), end.get("segment", str)),
+        link_problem=printable(document.optional("streamProblem", str) or "", _LONGEST_QUOTE),
     )
 
 
@@ -252,6 +275,11 @@ def read_restore_test(content: bytes, path: BackupPath) -> RestoreTest:
         keys=document.get("keys", int),
         restore_seconds=document.seconds("restoreSeconds"),
     )
+
+
+def minor_version(version: str) -> tuple[int, ...]:
+    """Return the first two numbers of a version of etcd. It can't read the snapshots of a higher one."""
+    return tuple(map(int, re.findall(r"[0-9]{1,4}", version)[:2]))
 
 
 def write_time(time: datetime) -> str:

@@ -68,6 +68,16 @@ class Name:
     final: bool = False
     encrypted: bool = False
 
+    @property
+    def has_events(self) -> bool:
+        """Whether it has any revision. An idle cluster gets a segment without one each minute."""
+        return self.first <= self.last
+
+    @property
+    def earliest(self) -> int:
+        """The earlier of its two times."""
+        return min(self.opened, self.protected or self.opened)
+
     def __str__(self) -> str:
         times = f"{self.opened // MILLISECOND:013}-{self.protected // MILLISECOND:013}"
         ending = f"{'-end' if self.final else ''}.zst{'.age' if self.encrypted else ''}"

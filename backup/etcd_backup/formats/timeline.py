@@ -18,6 +18,9 @@ TIMELINES = "timelines"
 TEST_REQUEST = "test-request"
 TEST_RESULT = "test-result.json"
 
+SMALL_FILES = "t"
+"""All objects of a stream except its segments begin with this, so one listing returns them."""
+
 LONGEST_WINDOW = 100 * 365 * 24 * 3600
 """Seconds. Calculations with more can overflow."""
 
@@ -60,6 +63,11 @@ class Timeline:
     epoch: str
     salt: str
     window: int
+
+    @property
+    def is_inferred(self) -> bool:
+        """Whether its file is lost, so that only its segments and backups describe it."""
+        return not self.salt
 
     @property
     def file(self) -> str:

@@ -43,12 +43,13 @@ def shared_until(earlier: Stream, live: Live, witnesses: Sequence[Manifest]) -> 
     `witnesses` are later backups of that history, by revision. They have writes that etcd has compacted.
     """
     backups, shared = earlier.backups, 0
-    newest, spans = backups.manifests[-1], earlier.spans()
+    newest = backups.manifests[-1]
     end = earlier.last_revision()
     if end > live.newest():
         raise DivergedError(end)
     if end > newest.snapshot.revision:
         sample = _sample(live, backups, witnesses, end)
+        spans = earlier.spans(min((revision for revision, _ in sample), default=end))
         sample = {each for each in sample if any(start < each[0] <= last for start, last in spans)}
         shared = compare(sample, earlier.changes_at(_ALL, {revision for revision, _ in sample}), compacted=0)
     if shared < newest.snapshot.revision:

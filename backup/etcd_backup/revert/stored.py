@@ -34,8 +34,11 @@ class _Part(NamedTuple):
     def manifests(self) -> list[Manifest]:
         return [each for each in self.stream.backups.manifests if each.snapshot.revision <= self.until]
 
-    def spans(self) -> list[tuple[int, int]]:
-        return [(start, min(last, self.until)) for start, last in self.stream.spans() if start <= self.until]
+    def begins_before(self, revision: int) -> bool:
+        return self.stream.start is not None and self.stream.start < min(revision, self.until + 1)
+
+    def spans(self, since: int) -> list[tuple[int, int]]:
+        return [(start, min(last, self.until)) for start, last in self.stream.spans(since) if start <= self.until]
 
     def past(self, keys: Keys, target: int, wanted: int) -> Past:
         source, changes, reaches = self.stream.past(keys, target, wanted)
@@ -45,11 +48,11 @@ class _Part(NamedTuple):
         """Add the changes that follow `past`. A backup may have the writes from before the stream began."""
         after, changes = past.reaches, past.changes
         reaches = after
-        if after < wanted and not any(start <= after <= last for start, last in self.spans()):
+        if after < wanted and not any(start <= after <= last for start, last in self.spans(after)):
             with suppress(NotFoundError):
                 _, more, reaches = self.past(keys, after, wanted)
                 changes = chain(changes, (each for each in more if each.revision > after))
-        for start, last in self.spans():
+        for start, last in self.spans(after):
             if start <= reaches < min(last, wanted):
                 changes = chain(changes, self.stream.changes(keys, reaches, min(last, wanted)))
                 reaches = min(last, wanted)
@@ -85,12 +88,16 @@ class Stored:
 
     def spans(self, after: int) -> list[tuple[int, int]]:
         """As `Stream.spans`, at least as far back as the revision `after`."""
-        return [span for part in self._streaming(after) for span in part.spans()]
+        return [span for part in self._streaming(after) for span in part.spans(after)]
+
+    def starts(self, after: int) -> list[int]:
+        """Return the revisions after which the streams of `spans` begin."""
+        return [part.stream.start or 0 for part in self._streaming(after) if part.begins_before(sys.maxsize)]
 
     def changes(self, keys: Keys, after: int, last: int) -> Iterator[Change]:
         """As `Stream.changes`, within one of the `spans`."""
         parts = (
-            it for it in self._streaming(after) if any(start <= after and last <= end for start, end in it.spans())
+            it for it in self._streaming(after) if any(start <= after and last <= end for start, end in it.spans(after))
         )
         return next(parts).stream.changes(keys, after, last)
 
@@ -121,11 +128,11 @@ class Stored:
         return NotFoundError(". ".join((cause, *self.warnings)))
 
     def _streaming(self, after: int) -> list[_Part]:
-        return self._back_to(lambda part: any(start < after for start, _ in part.spans()))
+        return self._back_to(lambda part: part.begins_before(after))
 
     def _at(self, time: int) -> _Part:
         parts = self._back_to(lambda part: part.stream.began_by(time))
-        return next((each for each in parts if each.stream.spans()), parts[-1])
+        return next((each for each in parts if each.stream.start is not None), parts[-1])
 
     def _back_to(self, is_early_enough: Callable[[_Part], bool]) -> list[_Part]:
         """Return the parts from the newest one that is early enough, or else all of them. The oldest is first."""

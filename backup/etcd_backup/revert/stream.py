@@ -4,12 +4,23 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 from functools import cached_property
-from itertools import chain
+from itertools import chain, islice
 from typing import TYPE_CHECKING
 
-from etcd_backup.catalog.revisions import read_revisions
-from etcd_backup.catalog.streams import runs_of, scan_segments, stream_of, timelines_if_allowed, windows_of
+from etcd_backup.catalog.revisions import Revision, read_revisions
+from etcd_backup.catalog.streams import (
+    PAGE,
+    Run,
+    first_segment,
+    newest_segment,
+    runs_of,
+    scan_segments,
+    seek,
+    stream_of,
+    timelines_if_allowed,
+)
 from etcd_backup.catalog.targets import Wanted, resolve
+from etcd_backup.catalog.windows import linked_to, windows_of
 from etcd_backup.errors import NotFoundError
 from etcd_backup.formats.segment import SECOND
 from etcd_backup.revert.keys import Change
@@ -19,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
     from etcd_backup.catalog.streams import Segment
-    from etcd_backup.formats.timeline import Timeline
+    from etcd_backup.formats.timeline import StreamPath, Timeline
     from etcd_backup.revert.backups import Backups
     from etcd_backup.revert.keys import Keys
 
@@ -29,11 +40,13 @@ class Stream:
 
     def __init__(self, backups: Backups) -> None:
         self.backups = backups
+        self._listed: tuple[int, list[Run]] | None = None  # the runs from that revision on
 
     def past(self, keys: Keys, target: int, wanted: int) -> Past:
         """See `Archive.past`."""
-        timeline, segments = self.timeline.id if self.timeline else "", self._segments
-        for window in windows_of(timeline, runs_of(each.name for each in segments), self.backups.usable):
+        linked = linked_to(self._id, self.backups.usable)
+        starts = [each.link.revision for each in linked if each.link and each.snapshot.revision <= target]
+        for window in windows_of(self._id, self._runs(starts[-1]) if starts else (), self.backups.usable):
             if window.first_revision <= target <= window.run.last:
                 base = next(each for each in reversed(window.bases) if each.snapshot.revision <= target)
                 start, reaches = base.snapshot.revision, min(window.run.last, wanted)
@@ -41,36 +54,54 @@ class Stream:
                 return Past(STREAM, changes, reaches)
         return self.backups.past(keys, target, wanted)
 
-    def spans(self) -> list[tuple[int, int]]:
-        """Return the ranges of revisions that it has, oldest first. Each begins after its first number."""
-        return [(run.start, run.last) for run in runs_of(each.name for each in self._segments)]
+    def spans(self, since: int) -> list[tuple[int, int]]:
+        """Return its ranges of revisions from `since` on, oldest first. Each begins after its first number."""
+        return [(run.start, run.last) for run in self._runs(since)]
+
+    @property
+    def start(self) -> int | None:
+        """The revision after which it begins; None without a stream."""
+        return None if self._first is None else self._first.name.first - 1
 
     def changes(self, keys: Keys, after: int, last: int) -> Iterator[Change]:
         """As `Live.changes`, but with times, except where the streamer was catching up."""
-        store, identities = self.backups.store, self.backups.identities
-        for revision in read_revisions(store, self._segments, identities, after=after, until=last):
+        for revision in self._revisions(after, last):
             time = datetime.fromtimestamp(revision.time / SECOND, UTC) if revision.live else None
             yield from (Change.of(event, time) for event in revision.events if keys.has(event.kv.key))
 
+    def _revisions(self, after: int, last: int) -> Iterator[Revision]:
+        """Read a page of segments at a time. A gap raises DamagedError."""
+        segments = (each for each in self._scan(after + 1) if each.name.has_events)
+        while after < last:
+            page = list(islice(segments, PAGE))
+            until = min(page[-1].name.last, last) if page else last
+            yield from read_revisions(self.backups.store, page, self.backups.identities, after=after, until=until)
+            after = until
+
     def changes_at(self, keys: Keys, revisions: Collection[int]) -> Iterator[Change]:
-        """Yield the changes in each segment that has one of these revisions."""
-        for name in (each.name for each in self._segments):
-            if any(name.first <= revision <= name.last for revision in revisions):
-                yield from self.changes(keys, name.first - 1, name.last)
+        """Yield the changes from each of these revisions to the end of its segment."""
+        reached = 0
+        for number in sorted(revisions):
+            segment = first_segment(self.backups.store, self._path, self._id, number) if number > reached else None
+            if segment is not None and segment.name.first <= number:
+                store, reached = self.backups.store, segment.name.last
+                for each in read_revisions(store, [segment], self.backups.identities, after=number - 1, until=reached):
+                    yield from (Change.of(event, None) for event in each.events if keys.has(event.kv.key))
 
     def last_revision(self) -> int:
         """Return the highest revision that it or one of the backups has, or 0."""
         saved = (each.snapshot.revision for each in self.backups.manifests)
-        return max(chain(saved, (each.name.last for each in self._segments)), default=0)
+        last = newest_segment(self.backups.store, self._path, self._id, self.backups.usable) if self._id else None
+        return max((last.name.last if last else 0, *saved))
 
     def began_by(self, time: int) -> bool:
         """Return whether it has a segment from before a time in nanoseconds."""
-        return any(each.name.opened <= time for each in self._segments)
+        return self._first is not None and self._first.name.opened <= time
 
     def revision_at(self, time: int) -> int:
         """Return the last revision at a time in nanoseconds. Raises UnreachableError unless the streamer saw it."""
         backups = self.backups
-        if not self._segments:
+        if self._first is None:
             raise NotFoundError(
                 "the store has no change stream of this cluster, and only that has times: use a revision"
             )
@@ -80,9 +111,10 @@ class Stream:
 
     def revision_before(self, time: int) -> int | None:
         """Return a revision shortly before a time in nanoseconds, judging by names alone; None without a stream."""
-        names = [each.name for each in self._segments]
-        earliest = min((name.first - 1 for name in names), default=None)
-        return max((name.first - 1 for name in names if name.opened <= time), default=earliest)
+        if self._first is None:
+            return None
+        found = seek(self.backups.store, self._path, self._id, self._first, lambda it: it.opened <= time)
+        return found.name.first - 1
 
     @cached_property
     def timeline(self) -> Timeline | None:
@@ -93,8 +125,22 @@ class Stream:
         timelines = timelines_if_allowed(backups.store, stream_of(backups.manifests[-1]), backups.usable)
         return next((each for each in timelines[-1:] if backups.is_current(each.cluster_id, each.created)), None)
 
+    @property
+    def _id(self) -> str:
+        return self.timeline.id if self.timeline else ""
+
     @cached_property
-    def _segments(self) -> list[Segment]:
-        if self.timeline is None:
-            return []
-        return list(scan_segments(self.backups.store, stream_of(self.backups.manifests[-1]), self.timeline.id))
+    def _path(self) -> StreamPath:
+        return stream_of(self.backups.manifests[-1])
+
+    @cached_property
+    def _first(self) -> Segment | None:
+        return next(self._scan(0, page=1), None)
+
+    def _scan(self, since: int, page: int | None = None) -> Iterator[Segment]:
+        return scan_segments(self.backups.store, self._path, self._id, since, page) if self._id else iter(())
+
+    def _runs(self, since: int) -> list[Run]:
+        if self._listed is None or since < self._listed[0]:
+            self._listed = since, runs_of(each.name for each in self._scan(since))
+        return self._listed[1]

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
+from datetime import datetime
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 import boto3.session
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError
+from botocore.utils import parse_timestamp
 
 from etcd_backup.errors import InputError
 from etcd_backup.store.answers import limit_answers
@@ -29,6 +32,8 @@ def new_client(location: Location) -> Any:
     _ask_the_store_for_roles(location)
     try:
         session = boto3.session.Session()
+        parsers = session._session.get_component("response_parser_factory")  # noqa: SLF001 - boto3 has no accessor
+        parsers.set_parser_defaults(timestamp_parser=_parse_time)
         client = session.client(
             "s3",
             endpoint_url=location.endpoint_url,
@@ -52,6 +57,14 @@ def new_client(location: Location) -> Any:
         raise InputError(f"the options for the store can't be used: {error}") from error
     limit_answers(client, location)
     return client
+
+
+def _parse_time(value: Any) -> Any:
+    """Parse the usual form directly, because botocore's general parser is slow for a long listing."""
+    if isinstance(value, str) and value.endswith("Z"):
+        with suppress(ValueError):
+            return datetime.fromisoformat(value)
+    return parse_timestamp(value)
 
 
 def _ask_the_store_for_roles(location: Location) -> None:

@@ -50,7 +50,7 @@ class Originals(Store):
 
         # The versions of one key may continue on the next page.
         oldest = (list(own)[-1] for key, own in groupby(versions(), lambda each: each["Key"]) if key[skip:] > after)
-        objects = (self._object(each["Key"][skip:], each.get("Size"), each.get("LastModified")) for each in oldest)
+        objects = map(self._listed, oldest)
         while len(found := list(islice(objects, count))) == count:
             yield Page(found, None, is_last=False)
         yield Page(found, date, is_last=True)

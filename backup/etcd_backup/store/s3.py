@@ -52,6 +52,7 @@ _LARGEST_DOCUMENT = LIMITS.size + 1
 _MOST_PAGES = 2000
 _MOST_OBJECTS = 500_000
 _LONGEST_KEY = 1024
+_ARCHIVES = frozenset({"GLACIER", "DEEP_ARCHIVE"})
 
 
 class _LostError(Exception):
@@ -68,13 +69,15 @@ _MALFORMED = (ValueError, TypeError, KeyError, AttributeError, OverflowError, Ru
 class StoredObject:
     """One object; `key` is relative to the store's prefix, `modified` by the store's clock.
 
-    Only `Store.stat` finds out until when Object Lock protects it.
+    Only `Store.stat` finds out until when Object Lock protects it. Only listings show whether it is `archived`,
+    by its storage class, which stays the same while a restored copy can be read.
     """
 
     key: str
     size: int
     modified: datetime
     locked_until: datetime | None = field(default=None, kw_only=True)
+    archived: bool = field(default=False, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,7 +150,7 @@ class Store:
     def _versions(self, start: str, after: str = "") -> Iterator[tuple[Sequence[dict[str, Any]], str | None]]:
         """Yield the pages of versions in S3's order, each with the date of the answer."""
         prefix, position = self._key(start), {"KeyMarker": self._key(after)} if after else {}
-        for _ in range(_MOST_PAGES):
+        for _ in self._turns(start, lambda: position.get("KeyMarker", "")):  # noqa: B023 - the current one
             page = self._ask("list_object_versions", Prefix=prefix, **position)
             versions = page.get("Versions", ())
             if not all("Key" in each and each["Key"].startswith(prefix) for each in versions):
@@ -184,7 +187,8 @@ class Store:
     def _pages(self, start: str, after: str, **size: int) -> Iterator[Page]:
         prefix = self._key(start)
         token: dict[str, str] = {"StartAfter": self._key(after)} if after else {}
-        for _ in range(_MOST_PAGES):
+        found: list[StoredObject] = []
+        for _ in self._turns(start, lambda: found[-1].key if found else ""):  # noqa: B023 - the current page
             page = self._ask("list_objects_v2", Prefix=prefix, **token, **size)
             if "Name" not in page:  # another kind of answer, which botocore reads as an empty listing
                 raise StoreError(
@@ -195,10 +199,9 @@ class Store:
             contents = page.get("Contents", ())
             if page.get("KeyCount", 0) > len(contents):
                 raise StoreError(f"{self.location} gave an incomplete listing: try again")
-            skip = len(self._key(""))
             if not all(item.get("Key", "").startswith(prefix) and "Key" in item for item in contents):
                 raise self._malformed("a listing has keys outside of its prefix")
-            found = [self._object(item["Key"][skip:], item.get("Size"), item.get("LastModified")) for item in contents]
+            found = [self._listed(item) for item in contents]
             if not page.get("IsTruncated"):
                 yield Page(found, page["ResponseMetadata"]["HTTPHeaders"].get("date"), is_last=True)
                 return
@@ -208,6 +211,17 @@ class Store:
             yield Page(found, None, is_last=False)
             token = following
         raise self._too_many()
+
+    def _turns(self, start: str, reached: Callable[[], str]) -> Iterator[None]:
+        """Yield once for each page that a listing may have. A stream has no limit while the `reached` key advances."""
+        used, highest = 0, ""
+        while used < _MOST_PAGES:
+            yield
+            if f"/{STREAMS}/" in f"/{start}" and reached() > highest:
+                self.require_time()
+                highest = reached()
+            else:
+                used += 1
 
     def get(self, key: str) -> bytes | None:
         """The content of a small object; None only if the store has answered that there is no such object.
@@ -438,6 +452,10 @@ class Store:
             return False
         self.hides_missing |= missing
         return missing
+
+    def _listed(self, item: Mapping[str, Any]) -> StoredObject:
+        found = self._object(item["Key"].removeprefix(self._key("")), item.get("Size"), item.get("LastModified"))
+        return replace(found, archived=True) if item.get("StorageClass") in _ARCHIVES else found
 
     def _object(self, key: str, size: object, modified: object) -> StoredObject:
         if not isinstance(size, int) or size < 0 or not _is_time(modified) or len(key) > _LONGEST_KEY:

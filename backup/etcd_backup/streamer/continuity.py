@@ -62,6 +62,8 @@ def require_nearby(last: int, head: int) -> None:
 
 
 def _change(settings: Settings, known: Position, cluster_id: str, head: int) -> str:
+    if known.timeline.is_inferred:
+        return f"the file of the timeline {known.timeline.id} is lost"
     if known.timeline.epoch != settings.epoch:
         return "--epoch has changed"
     if known.timeline.cluster_id != cluster_id:

@@ -14,6 +14,7 @@ from etcd_backup.errors import BackupError, LocalError, RefusedError
 from etcd_backup.etcd.members import connected, find_members
 from etcd_backup.etcd.watch import GapError, head, voters_of
 from etcd_backup.formats.segment import LARGEST_RESPONSE
+from etcd_backup.formats.stream_notes import Transition, fingerprints
 from etcd_backup.streamer.continuity import DisagreementError, next_position
 from etcd_backup.streamer.recorder import Recorder
 from etcd_backup.streamer.session import Session
@@ -101,6 +102,10 @@ class Follower:
             number = self._spool.next_number
             if known is None or position.timeline != known.timeline:
                 self._spool.add(position.timeline.file, position.timeline.encode(), position)
+            if stored or self.recorder is None or position.timeline != self.recorder.position.timeline:
+                keys = Transition(position.timeline.id, position.last, sent, fingerprints(self._settings.recipients))
+                self._spool.add(keys.file, b"", known if known and known.timeline == position.timeline else position)
+            self._shared.version = members[0].version
             self.recorder, self._gap, self.error = Recorder(self._spool, position), "", None
             if stored is not None and self._stored is stored:
                 self._stored, self.continued_at = None, number

@@ -6,12 +6,14 @@ import os
 import threading
 import time
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from etcd_backup.catalog.listing import read_catalog
-from etcd_backup.catalog.streams import newest_segment, read_timelines, windows_of
-from etcd_backup.errors import BackupError, DeniedError, EtcdError, RejectedError, StoreError
-from etcd_backup.formats.segment import parse_name, time_text
+from etcd_backup.catalog.streams import newest_segment, read_timelines
+from etcd_backup.catalog.windows import read_obstacles, windows_of
+from etcd_backup.errors import ArchivedError, BackupError, DeniedError, EtcdError, RejectedError, StoreError
+from etcd_backup.formats.segment import MILLISECOND, parse_name, time_text
+from etcd_backup.formats.stream_notes import Transition, parse_transition
 from etcd_backup.formats.timeline import TEST_REQUEST, described_id
 from etcd_backup.store import successors
 from etcd_backup.store.credentials import ACCESS_KEY, load_credentials
@@ -21,7 +23,7 @@ from etcd_backup.streamer.session import Shared
 from etcd_backup.streamer.spool import Position, Spool
 from etcd_operator.agent_api.errors import ErrorCode
 from etcd_operator.agent_api.fields import LONGEST_LIST
-from etcd_operator.agent_api.stream import FLUSH_SECONDS
+from etcd_operator.agent_api.stream import FLUSH_SECONDS, NeedReason
 from etcd_operator.agent_api.untrusted import printable
 
 if TYPE_CHECKING:
@@ -35,6 +37,9 @@ if TYPE_CHECKING:
 _RETRY = 1.0
 _LONGEST_POLL = 5.0
 _POLLS_PER_REFRESH = 12
+_EAGER_POLLS = 180
+"""For so many polls, each one looks for the backup that the stream needs."""
+
 _CONNECTING, _RECORDING, _EXITING = 2.0, 11.0, 3.0
 """Seconds after the stop: to reach etcd, to get its last writes, and at the end, for the process to exit."""
 
@@ -66,7 +71,7 @@ class Streamer:
         self._store_errors: dict[str, BackupError] = {}
         self._uploaded_bytes = self._uploaded_segments = 0
         self._started = time.monotonic()
-        self._is_displaced = self._is_refused = False
+        self._is_displaced = self._is_refused = self._is_stale = False
         self._takeover, self._takeover_pause = 0.0, _FIRST_TAKEOVER_PAUSE
         self._refused_since: dict[str, float] = {}
         self._renewed = time.monotonic() - _RENEWED
@@ -122,25 +127,27 @@ class Streamer:
 
     def _about(self, timeline: Timeline) -> dict[str, Any]:
         inventory = self._inventory
-        runs = inventory.runs.get(timeline.id, [])
+        known, version = inventory.runs, self._shared.version
+        runs = known.get(timeline.id, [])
         ids = (*(each.id for each in inventory.timelines if each.id != timeline.id), timeline.id)
-        windows = [it for each in ids for it in windows_of(each, inventory.runs.get(each, ()), inventory.backups)]
+        obstacles = replace(inventory.obstacles, version=version)
+        windows = [it for each in ids for it in windows_of(each, known.get(each, ()), inventory.backups, obstacles)]
         protected, behind = self._shared.protection.until(timeline.id, runs[-1] if runs else None)
         is_newest = not self._is_displaced
-        is_known = is_newest and time.monotonic() - inventory.failing_since < _UNREADABLE
-        need = inventory.need(timeline, self._shared.users) if is_newest else None
+        is_known = is_newest and not inventory.refusal and time.monotonic() - inventory.failing_since < _UNREADABLE
+        need = inventory.need(timeline, self._shared.users, version) if is_newest else None
         return {
             "timeline": timeline.id,
             "epoch": timeline.epoch,
             "windows": [
-                each.to_json(is_open=is_known and each.timeline == timeline.id and [each.run] == runs[-1:])
+                each.to_json(is_open=is_known and each.timeline == timeline.id and each.run is runs[-1])
                 for each in windows[-LONGEST_LIST:]
             ],
             "lastGap": inventory.last_gap(timeline),
             "protectedTime": time_text(protected) if protected else "",
             "protectedRevision": runs[-1].last if runs else 0,
             "behindSeconds": round(behind, 3),
-            "need": need and {"reason": need.reason, "token": need.token},
+            "need": need and {"reason": need.reason, "token": need.token, "message": need.message},
             "streamTest": inventory.test and inventory.test.to_json(),
         }
 
@@ -199,8 +206,10 @@ class Streamer:
 
     def _stored_end(self) -> Position | None:
         store, path = self._store, self._settings.path
-        for timeline in read_timelines(store, path)[-1:]:
-            last = newest_segment(store, path, timeline.id, read_catalog(store, str(path))[0])
+        for found in read_timelines(store, path)[-1:]:
+            spooled = self._spooled.timeline if self._spooled else found
+            timeline = spooled if found.id == spooled.id else found
+            last = newest_segment(store, path, timeline.id, ())
             return Position(timeline, last.name.last, last.name.digest) if last else Position(timeline)
         return None
 
@@ -234,6 +243,10 @@ class Streamer:
 
     def _upload_first(self) -> None:
         key, content = self._spool.first()
+        if transition := parse_transition(key):
+            self._record_keys(transition)
+            self._spool.remove_first()
+            return
         try:
             self._store.put(self._settings.path.key(key), content)
         except RejectedError as error:
@@ -247,29 +260,51 @@ class Streamer:
         self._uploaded_bytes += len(content)
         self._spool.remove_first()
 
+    def _record_keys(self, new: Transition) -> None:
+        """Upload a transition if the keys have changed. It sorts after the last one, whatever the clock says."""
+        known = read_obstacles(self._store, self._settings.path).transitions
+        for last in [each for each in known if each.timeline == new.timeline][-1:]:
+            if last.keys == new.keys:
+                return
+            new = replace(new, revision=max(new.revision, last.revision), time=max(new.time, last.time + MILLISECOND))
+        self._store.put(self._settings.path.key(new.file), b"")
+        self._is_stale = True
+
     def _survey(self) -> None:
-        polls = 0
-        while not self._shared.stop.is_set():
+        shared, polls, waited, token = self._shared, 0, 0, ""
+        while not shared.stop.is_set():
             timeline = self._timeline()
-            is_awaited = timeline is None or self._inventory.need(timeline, self._shared.users) is not None
-            if is_awaited or polls % _POLLS_PER_REFRESH == 0 or "refresh" in self._store_errors:
+            need = self._inventory.need(timeline, shared.users, shared.version) if timeline else None
+            waited, token = waited + 1 if need and need.token == token else 0, need.token if need else ""
+            is_urgent = need is not None and need.reason is not NeedReason.BASE_TOO_OLD and waited < _EAGER_POLLS
+            is_due = polls % _POLLS_PER_REFRESH == 0 or "refresh" in self._store_errors
+            if timeline is None or is_urgent or is_due or self._is_stale:
+                self._is_stale = False
                 self._succeeds("refresh", self._refresh)
-            self._succeeds("test", self._read_test_request)
+            if shared.is_test_announced or (is_due and self._may_have_request()):
+                self._succeeds("test", self._read_test_request)
             polls += 1
             time.sleep(min(self._settings.interval, _LONGEST_POLL))
+
+    def _may_have_request(self) -> bool:
+        return self._inventory.has_test_request or bool(self._shared.test_key) or "test" in self._store_errors
 
     def _refresh(self) -> None:
         self._inventory.refresh()
         recorder = self._follower.recorder
         if recorder is None or self._is_provisional:
             return
-        own, timelines = recorder.position.timeline, self._inventory.timelines
+        own, timelines = recorder.position.timeline, [it for it in self._inventory.timelines if not it.is_inferred]
         if not self._spool.size and all(each.id != own.id for each in timelines):  # the stream was deleted
             self._store.put(self._settings.path.key(own.file), own.encode())
         elif not self._spool.size and time.monotonic() - self._renewed > _RENEWED:
             with suppress(RejectedError):
                 self._store.put(self._settings.path.key(own.file), own.encode())
             self._renewed = time.monotonic()
+        for transition in self._inventory.lost_transitions:
+            if transition.timeline == own.id:
+                self._store.put(self._settings.path.key(transition.file), b"")
+        own = next((each for each in timelines if each.id == own.id), own)  # its number may have been raised
         self._is_displaced = any((each.number, each.id) > (own.number, own.id) for each in timelines)
         if self._is_displaced:
             self._take_over()
@@ -286,7 +321,9 @@ class Streamer:
             self._takeover_pause = min(2 * self._takeover_pause, _LONGEST_TAKEOVER_PAUSE)
 
     def _read_test_request(self) -> None:
-        content = successors.read(self._store, self._settings.path.key(TEST_REQUEST)) or b""
+        content = b""
+        with suppress(ArchivedError):
+            content = successors.read(self._store, self._settings.path.key(TEST_REQUEST)) or b""
         self._shared.test_key = content[:_LONGEST_TEXT].decode(errors="replace").strip()
 
 

@@ -6,6 +6,7 @@ import threading
 import time
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, field
+from functools import cached_property
 from itertools import islice
 from typing import TYPE_CHECKING, Any
 
@@ -36,6 +37,7 @@ _STALLED = 15.0
 
 _LAST_MARK, _LAST_EVENTS = 1.5, 8.0
 _LEASE_CALLS = 1.0
+_LISTEN = 2.0
 _MOST_UNKNOWN = 10_000
 _SLOW_TICKS, _LONGEST_SLOW = 6, 30.0
 
@@ -46,11 +48,14 @@ class Shared:
 
     `users` is the last answer of etcd about its users, with the monotonic time of the question. `test_key` is the
     public key in the store's request for a test. `reconnect` ends the session, and `stop` ends it with a last mark.
+    `is_test_announced` is whether a lease says that there is such a request. `version` is that of the watched member.
     """
 
     users: tuple[str, float] = ("", 0.0)
     protection: Protection = field(default_factory=Protection)
     test_key: str = ""
+    is_test_announced: bool = False
+    version: str = ""
     unknown_leases: set[int] = field(default_factory=set)
     reconnect: threading.Event = field(default_factory=threading.Event)
     stop: threading.Event = field(default_factory=threading.Event)
@@ -75,7 +80,7 @@ class Session:
         self._asking = threading.Lock()
         self._tester: tuple[str, list[Any], float] = ("", [], 0.0)  # its key, as text and parsed, and until when
         self._failure: Exception | None = None
-        self._written = self._surveyed = -_IDLE
+        self._written = self._surveyed = self._listened = -_IDLE
         self._progress = (recorder.last, time.monotonic())
 
     def run(self, *, leave_leader: bool) -> bool:
@@ -146,6 +151,9 @@ class Session:
         now, interval = time.monotonic(), self._settings.interval
         self._learn(self._recorder.leases - {0})
         self._admit_tester()
+        if now - self._listened >= _LISTEN - _TICK / 2:
+            found = calls.lease_seconds(self._member, [self._signal], within=_LEASE_CALLS / 2)
+            self._shared.is_test_announced, self._listened = any(found.values()), now
         is_urgent = self._recorder.has_events or self._is_tested()
         if now - self._written >= (interval if is_urgent else _IDLE) - _TICK / 2:
             self._write()
@@ -181,6 +189,10 @@ class Session:
         with self._asking:
             self._shared.unknown_leases = set(islice(leases - self._durations.keys(), _MOST_UNKNOWN))
             return {each: seconds for each in leases if (seconds := self._durations.pop(each, 0)) > 0}
+
+    @cached_property
+    def _signal(self) -> int:
+        return calls.lease_for_test(self._settings.access(), calls.ANY_TEST)
 
     def _is_tested(self) -> bool:
         return self._tester[0] == self._shared.test_key and time.monotonic() < self._tester[2]

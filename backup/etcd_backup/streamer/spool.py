@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from etcd_backup.errors import DamagedError, LocalError
 from etcd_backup.formats.segment import NO_DIGEST, parse_name
+from etcd_backup.formats.stream_notes import parse_transition
 from etcd_backup.formats.timeline import StreamPath, Timeline, read_timeline
 from etcd_operator.agent_api.stream import SPOOL_BYTES
 
@@ -68,6 +69,8 @@ class Spool:
             return None
         if not self._waiting or (key := _key_of(self._waiting[-1][0])) == saved.timeline.file:
             return saved
+        if transition := parse_transition(key):
+            return saved if transition.timeline == timeline else None
         # The process may have ended between the last object and its position.
         name = parse_name(key.removeprefix(f"{timeline}/")) if key.startswith(f"{timeline}/") else None
         return None if name is None else Position(saved.timeline, name.last, name.digest)

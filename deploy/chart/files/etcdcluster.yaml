@@ -1852,6 +1852,10 @@ spec:
                       type: string
                       enum: [Restoring, Joining, Complete]
                     clusterID: {type: string, description: "The restored cluster's ID, recorded here until clients can connect."}
+                    streamMissedAt:
+                      description: When the restore found that the store lacks the change stream of the backup.
+                      type: string
+                      format: date-time
                     missingUser:
                       description: |-
                         The client certificate's etcd user, if authentication is enabled and the backup doesn't contain

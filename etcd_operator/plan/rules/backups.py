@@ -22,6 +22,7 @@ from etcd_operator.resources.backup import (
     backup_after_dismissal,
     backup_after_restore,
     base_backup,
+    base_prefix,
     scheduled_backup,
     upgrade_backup,
 )
@@ -110,13 +111,17 @@ def _for_stream(state: ClusterState, settings: BackupSettings, backups: Sequence
     need = None if stream is None or stream.report is None else stream.report.need
     if need is None or not all(each.finished or each.meta.deleting for each in backups):
         return
+    is_daily = need.reason is NeedReason.BASE_TOO_OLD
+    if is_daily and (settings.schedule is not None or settings.suspend):
+        return
     tested = _is_tested(settings, in_store(state.observed, backups), now)
     body = base_backup(state.identity, need.token, now, restore_test=tested)
     name = body["metadata"]["name"]
     is_repeated = any(each.meta.name.startswith(name) for each in backups)
-    can_wait = is_repeated or need.reason in {NeedReason.USERS_CHANGED, NeedReason.KEYS_CHANGED}
-    bases = (each for each in backups if each.meta.name.startswith(name.removesuffix(need.token)))
-    if any(_is_recent(each, now, RETRY_BASE if can_wait else BASES_APART) for each in bases):
+    can_wait = is_repeated or need.reason is NeedReason.USERS_CHANGED
+    pause = RETRY_SCHEDULED if is_daily and is_repeated else RETRY_BASE if can_wait else BASES_APART
+    bases = (each for each in backups if each.meta.name.startswith(base_prefix(state.identity)))
+    if any(_is_recent(each, now, pause) for each in bases):
         return
     if is_repeated:
         name = body["metadata"]["name"] = f"{name}-{now:%Y%m%d-%H%M}"

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.agent_api.name_set import may_have
 from etcd_operator.agent_api.reports import Snapshot
 from etcd_operator.api.conditions import Action
+from etcd_operator.api.times import timestamp
 from etcd_operator.observation import Cause
 from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
 from etcd_operator.plan.facts.loss import loss, node_outage
@@ -97,6 +98,7 @@ def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup
         new_revision=new_revision(state, revision),
         source_cluster_id=found.cluster_id,
         target=None if target is None else StreamPoint(requested, target.time, target.size, target.arriving),
+        stream_missed_at=timestamp(state.observed.at) if found.stream_missing else "",
     )
     record = first_record(state, restore)
     why = (
@@ -104,6 +106,8 @@ def _selected(state: ClusterState, settings: RestoreSettings, found: FoundBackup
     )
     if target is not None:
         why = f"restoring {restore.path} and the change stream up to revision {revision} ({rounded(restore.size)})"
+    if found.stream_missing:
+        why += "; the store lacks its change stream, so any later writes are missing"
     if found.skipped:
         why += f"; newer backups can't be restored: {', '.join(found.skipped)}"
     return save(Action.FIND_BACKUP, why, record)

@@ -18,11 +18,13 @@ from etcd_operator.plan.facts.restore import wanted_pod
 from etcd_operator.plan.model import Create, Delete, DisarmAlarms, WriteSecret
 from etcd_operator.plan.planner import enable_traffic
 from etcd_operator.record import PendingCleanup, Restore, RestorePhase
+from etcd_operator.record.restore import read_restore, restore_status
 from etcd_operator.resources.claim import REQUESTED_STORAGE
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.names import BOOTSTRAP_DISABLED, initial_cluster, peer_url
 from etcd_operator.resources.restore_pod import DEFRAGMENT, FETCH, FIND, PUBLISH, RESTORE
 from etcd_operator.resources.secret import INITIAL_CLUSTER
+from etcd_operator.status.stream import missing_stream
 from tests.builders import (
     IDENTITY,
     MEMBERS,
@@ -689,3 +691,12 @@ def test_the_cluster_id_is_recorded_again_if_an_old_status_returns_while_members
 
 def test_the_settings_of_a_cluster_without_restore_need_no_store() -> None:
     assert wanted_pod(cluster_state(an_observation(Stage.EMPTY, spec=a_spec()))) is None
+
+
+def test_a_missing_stream_is_reported_for_a_day():
+    plan = decide(after_search(requested(an_observation(Stage.EMPTY)), {**found(), "streamWarning": "it is gone"}))
+    assert "lacks its change stream" in plan.message
+    saved = read_restore(restore_status(plan.record.restore), complete=True)
+    seen = with_record(an_observation(Stage.STABLE), restore=saved)
+    assert f"after revision {saved.revision} are missing" in missing_stream(seen)
+    assert missing_stream(replace(seen, at=seen.at + timedelta(days=2))) is None

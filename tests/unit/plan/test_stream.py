@@ -59,6 +59,8 @@ def to(**moment):
         ({"behind_seconds": 21}, "Behind"),
         ({"behind_seconds": 21, "store_error": "it is down"}, "StoreFailing"),
         ({"windows": ()}, "NoBase"),
+        ({"need": Need(NeedReason.KEYS_CHANGED, "0" * 16)}, "NoBase"),
+        ({"need": Need(NeedReason.BASE_TOO_OLD, "0" * 16)}, "Streaming"),
         (
             {
                 "windows": (replace(OPEN, until_time=TIME, until_revision=20),),
@@ -170,3 +172,12 @@ def test_a_stream_whose_end_a_new_operator_does_not_know_may_be_newer_than_a_min
     seen = in_phase(before, "Restoring", replace(SELECTED, restore=volume), VOLUMES)
     plan = decide(ran(streaming(seen, pod=None, report=None, reached=None), FIRST, restored()))
     assert [each.reason for each in plan.blocked] == reasons
+
+
+@pytest.mark.parametrize(("changes", "count"), [({}, 1), ({"suspend": True}, 0), ({"schedule": "0 0 1 1 *"}, 0)])
+def test_only_a_stream_without_a_schedule_gets_a_daily_base(changes, count):
+    seen = streaming(report=replace(REPORT, need=Need(NeedReason.BASE_TOO_OLD, "aa")))
+    spec, then = replace(seen.cluster.spec, backup=replace(seen.cluster.spec.backup, **changes)), NOW - timedelta(1)
+    last = a_backup("orders-base-00", created=then, slot=then, phase=BackupPhase.COMPLETE)
+    steps = decide(replace(seen, cluster=replace(seen.cluster, spec=spec), backups=(last,))).steps
+    assert sum(isinstance(step, Create) and step.kind is Kind.BACKUP for step in steps) == count

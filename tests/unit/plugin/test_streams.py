@@ -6,6 +6,7 @@ import pytest
 
 from etcd_operator.api.stream import RestoreTarget
 from kubectl_etcd.errors import PluginError
+from kubectl_etcd.streams import CONDITION, doubt
 from tests.unit.plugin.recorded import UID, FakeKube, a_backup, a_health, a_source, objects, with_stream
 
 WINDOWS = [
@@ -74,3 +75,13 @@ def test_a_moment_before_the_current_uid_is_looked_up_under_all_uids(target):
 def test_a_moment_before_an_empty_recreation_is_reachable():
     found = source(at("01:00"), backups=[a_backup("earlier", "00:30", clusterUID="old", clusterID="f0")])
     assert found.spec["backup"]["target"]["path"] == f"{FakeKube.namespace}/orders"
+
+
+@pytest.mark.parametrize(
+    ("windows", "reason", "expected"),
+    [([], "NoBase", "only a backup"), ([{}], "NotRunning", "may be outdated"), ([{}], "Streaming", "")],
+)
+def test_the_preview_warns_unless_the_stream_is_known_to_be_there(windows, reason, expected):
+    status = {"backup": {"continuous": {"windows": windows}}, "conditions": [{"type": CONDITION, "reason": reason}]}
+    found = doubt({"spec": {"backup": {"continuous": {}}}, "status": status})
+    assert (expected in found, bool(found)) == (True, bool(expected))

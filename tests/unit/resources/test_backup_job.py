@@ -133,3 +133,11 @@ def test_the_job_verifies_the_name_of_the_service_only_if_members_share_a_certif
     shared = job(status={"certificates": {"serverName": "orders.shop.svc"}})
     assert "--server-name=orders.shop.svc" in pod(shared)["initContainers"][0]["args"]
     assert "--server-name" not in str(job())
+
+
+def test_automatic_bases_are_pruned_only_if_nothing_else_decides() -> None:
+    def flags(**settings):
+        return set(containers(job(continuous={"interval": "5s", "window": "5h"}, **settings))["prune"]["args"])
+
+    assert {"--window=5h", "--base-prefix=orders-base-"} <= flags(schedule=None)
+    assert "--base-prefix=orders-base-" not in flags(schedule="0 * * * *") | flags(schedule=None, retention={"last": 9})
