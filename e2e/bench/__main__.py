@@ -13,6 +13,7 @@ from e2e.bench import (
     faults,
     idle,
     in_place,
+    long_stream,
     losses,
     maintenance,
     monitoring,
@@ -71,6 +72,7 @@ SCENARIOS: dict[str, Scenario | LocalScenario] = {
     "backup-under-load": backups.UNDER_LOAD,
     "backup-slow-store": backups.SLOW_STORE,
     "stream": stream.STREAM,
+    "long-stream": long_stream.SCENARIO,
     "restore-to-time": restore_to_time.SCENARIO,
 }
 
