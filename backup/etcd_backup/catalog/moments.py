@@ -45,9 +45,13 @@ class Moment:
 
     def revision(self) -> int:
         """Return the last revision that the streamer had received by then. Raises UnreachableError if it is unknown."""
+        before = {each.snapshot.revision for each in self.window.bases if began(each) <= self.time}
+        after = {each.snapshot.revision for each in self.window.bases if began(each) - SLACK > self.time}
         run, spoil = self.window.run, self.view.obstacles.spoil
         own = [it for it in self.view.segments if run.has(it.name.last) and (it.name.has_events or not spoil(it))]
         revision, passed = self._first_passing(own)
+        if revision in before & after:  # two backups confirm it, even if the marks between them were pruned
+            return revision
         following = next((each for each in own if each.name.last > revision), None)
         if following is not None and passed - self.time > SLACK:
             # Either the streamer was away, or its clock has jumped. No segment is stored before it is written.

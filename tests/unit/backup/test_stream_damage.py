@@ -252,3 +252,14 @@ def test_a_running_streamer_writes_lost_transitions_again(world):
     assert world.report().need == need
     world.start()
     assert_needs_base(world, NeedReason.KEYS_CHANGED)
+
+
+def test_an_idle_period_between_two_backups_outlasts_its_marks_and_a_later_step_of_the_clock(world):
+    world.save()
+    moment = world.run("....")
+    world.wait(40)
+    world.save()
+    world.step_clock(-20, flush_before=True, flush_after=False, backup=False)
+    world.wait(40)
+    world.job()
+    assert world.restore(Wanted(time=moment.time)).revision == moment.revision
