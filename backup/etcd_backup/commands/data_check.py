@@ -44,7 +44,9 @@ def _known_hash(store: Store, manifest: Manifest, objects: Mapping[str, StoredOb
     if any(each is not None and each.modified >= data.modified for each in checks):
         return manifest.data.sha256
     record = objects.get(manifest.path.key(DATA_CHECK))
-    content = store.get(record.key) if record is not None and record.modified >= data.modified else None
+    content = None
+    with suppress(RejectedError):  # an archived record proves nothing
+        content = store.get(record.key) if record is not None and record.modified >= data.modified else None
     return None if content is None else content.decode(errors="replace").partition(" ")[0]
 
 

@@ -263,3 +263,10 @@ def test_an_idle_period_between_two_backups_outlasts_its_marks_and_a_later_step_
     world.wait(40)
     world.job()
     assert world.restore(Wanted(time=moment.time)).revision == moment.revision
+
+
+def test_an_archived_record_of_a_data_check_does_not_fail_the_audit(world):
+    world.copy()
+    audit(world.store, world.base.path)
+    world.damage(world.base.path.key("data-check"), "GLACIER")
+    assert audit(world.store, world.base.path).lost == ()
