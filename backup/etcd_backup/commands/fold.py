@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import struct
 import tempfile
+import threading
 from bisect import bisect_left, bisect_right
+from concurrent.futures import CancelledError, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -48,16 +50,28 @@ def fetch_target(
     timeout: float,
     progress: Callable[[int, int], None],
 ) -> Contents:
-    """As `fetch`, for the data at a target. It needs room for the base, too, beside `target`."""
+    """As `fetch`, for the data at a target. It needs room for the base, too, beside `target`.
+
+    The segments are checked on one core while the base is downloaded on the others.
+    """
     if resolved.revision == resolved.base.snapshot.revision:
         return fetch(store, resolved.base, target, identities, timeout=timeout, progress=progress)
-    fold = Fold(store, resolved, identities)
     with local_errors(target):
         folder = tempfile.TemporaryDirectory(prefix=f".{target.name}.", dir=target.absolute().parent)
-    with folder as name:
-        base = Path(name, "base.db")
-        fetch(store, resolved.base, base, identities, timeout=timeout, progress=progress)
-        return fold.write(base, target)
+    with folder as name, ThreadPoolExecutor(1) as pool:
+        base, cancelled = Path(name, "base.db"), threading.Event()
+        folding = pool.submit(Fold, store, resolved, identities, cancelled=cancelled)
+
+        def report(done: int, total: int) -> None:
+            if folding.done():
+                folding.result()  # a damaged segment ends the download
+            progress(done, total)
+
+        try:
+            fetch(store, resolved.base, base, identities, timeout=timeout, progress=report)
+            return folding.result().write(base, target)
+        finally:
+            cancelled.set()
 
 
 @dataclass(slots=True)
@@ -85,7 +99,15 @@ class Fold:
     With `history`, the result has every row, and the compacted revision of the base.
     """
 
-    def __init__(self, store: Store, resolved: Resolved, identities: Sequence[Any], *, history: bool = False) -> None:
+    def __init__(
+        self,
+        store: Store,
+        resolved: Resolved,
+        identities: Sequence[Any],
+        *,
+        history: bool = False,
+        cancelled: threading.Event | None = None,
+    ) -> None:
         self._store, self._resolved, self._identities, self._history = store, resolved, identities, history
         self._start = resolved.base.snapshot.revision
         self._changes = _Changes()
@@ -101,6 +123,8 @@ class Fold:
             until=resolved.revision,
             leases=self._durations,
         ):
+            if cancelled is not None and cancelled.is_set():
+                raise CancelledError
             if revision.number == self._start:
                 self._shared = {event.kv.key: _value(event) for event in revision.events}
             elif not history:
