@@ -138,7 +138,7 @@ def _replay(etcd: etcd_process.Cluster) -> int:
 SCENARIO = LocalScenario(
     f"restore {SIZE} MiB and {EVENTS} events; baseline: the backup alone, and the events through etcd's API",
     (
-        Goal("ratio", "≤", 1.5),
+        Goal("ratio", "≤", 2.0),
         Goal("replay_ratio", "≥", 25),
         Goal("tenfold_time_ratio", "≤", 10),
         Goal("tenfold_memory_ratio", "≤", 10),

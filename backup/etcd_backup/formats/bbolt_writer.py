@@ -84,8 +84,9 @@ class _Writer:
         return self._page(IS_BRANCH, elements, [key for key, _ in children])
 
     def _page(self, kind: int, elements: list[bytes], content: list[bytes]) -> int:
-        body = b"".join(elements + content)
-        number, count = self.pages, -(-(HEADER.size + len(body)) // _PAGE)
-        self._file.write((HEADER.pack(number, kind, len(elements), count - 1) + body).ljust(count * _PAGE, b"\0"))
+        size = HEADER.size + sum(map(len, elements + content))
+        number, count = self.pages, -(-size // _PAGE)
+        header = HEADER.pack(number, kind, len(elements), count - 1)
+        self._file.write(b"".join((header, *elements, *content, bytes(count * _PAGE - size))))
         self.pages += count
         return number

@@ -177,6 +177,9 @@ def frames_of(content: bytes) -> Iterator[tuple[bytes, int, bytes]]:
 
 def by_revision(events: Sequence[rpc_pb2.Event]) -> list[tuple[int, list[rpc_pb2.Event]]]:
     """Group the events of a response. etcd never splits a revision between two responses."""
+    if len(events) == 1:  # as in most responses of a watch that has caught up
+        event = events[0]
+        return [(event.kv.mod_revision, [event])]
     groups: list[tuple[int, list[rpc_pb2.Event]]] = []
     for event in events[:]:  # iterating over the repeated field itself is slower
         revision = event.kv.mod_revision
