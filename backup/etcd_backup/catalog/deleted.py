@@ -25,6 +25,7 @@ def why_missing(store: Store, path: str, replaced: Collection[str]) -> BackupErr
     try:
         found = {parts[0] for key in store.versioned_keys(path) if (parts := split_key(key)) and parts[1] == MANIFEST}
     except RejectedError:
+        store.list(path)  # raises if the store refuses the credentials, and not only this request
         return NotFoundError(f"{missing} (deleted versions weren't checked, which needs s3:ListBucketVersions)")
     if uids := sorted({each.uid for each in found if str(each) != path} - {*replaced}):
         cause = (

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 from etcd_backup.catalog.revisions import read_entries, read_revisions
 from etcd_backup.catalog.streams import runs_of
 from etcd_backup.commands.fetch import fetch, local_errors, new_file
-from etcd_backup.errors import DamagedError, InputError
+from etcd_backup.errors import DamagedError, InputError, RejectedError
 from etcd_backup.formats.bbolt import TOMBSTONE, read_contents, reading_rows
 from etcd_backup.formats.bbolt_writer import write_snapshot
 from etcd_operator.etcd import pages
@@ -192,7 +192,7 @@ class Fold:
         """Return the leases in the segments after the target. Damage there doesn't keep it from being restored."""
         found: dict[int, int] = {}
         for segment in reversed(self._resolved.later):
-            with suppress(DamagedError, InputError):
+            with suppress(DamagedError, InputError, RejectedError):
                 entries = read_entries(self._store, [segment], self._identities, after=segment.name.first - 1)
                 found |= {each.ID: each.TTL for each in entries if isinstance(each, Lease)}
         return found

@@ -152,6 +152,8 @@ class Store:
         prefix, position = self._key(start), {"KeyMarker": self._key(after)} if after else {}
         for _ in self._turns(start, lambda: position.get("KeyMarker", "")):  # noqa: B023 - the current one
             page = self._ask("list_object_versions", Prefix=prefix, **position)
+            if "Name" not in page:
+                raise self._malformed("it is no listing of versions")
             versions = page.get("Versions", ())
             if not all("Key" in each and each["Key"].startswith(prefix) for each in versions):
                 raise self._malformed("a listing has keys outside of its prefix")

@@ -76,7 +76,7 @@ class Streamer:
         self._refused_since: dict[str, float] = {}
         self._renewed = time.monotonic() - _RENEWED
         self._spooled = self._spool.position(settings.path)
-        self._inherited = self._spool.next_number
+        self._inherited = self._spool.unconfirmed.number if self._spool.unconfirmed else self._spool.next_number
         self._starting, self._is_positioned, self._is_provisional = threading.Lock(), threading.Event(), False
         self._ended = False
         self._bug: BaseException | None = None
@@ -199,7 +199,8 @@ class Streamer:
         """Record from the end of the stream in the store. If the store fails, record from the end of the spool."""
         self._is_positioned.wait(None if self._spooled is None else _STORE_FIRST)
         with self._starting:
-            if not self._is_positioned.is_set():
+            if self._spooled is not None and not self._is_positioned.is_set():
+                self._spool.begin_unconfirmed(self._spooled)
                 self._is_provisional = True
                 self._follower.continue_from(self._spooled)
         self._follower.run()
@@ -219,12 +220,13 @@ class Streamer:
         If another streamer has continued the stream, etcd was compared with the wrong revision. What was recorded since
         may then be of another history, so it is dropped.
         """
-        stored, spooled = self._stored_end(), self._spooled
+        stored = self._stored_end()
         with self._starting:
+            unconfirmed = self._spool.unconfirmed
             if not self._is_provisional:
-                self._follower.continue_from(stored)
+                self._follower.continue_from((unconfirmed and self._spooled) or stored)
             self._is_positioned.set()
-        if self._is_provisional and stored and spooled and _order(stored) > _order(spooled):
+        if unconfirmed and stored and (stored.order > unconfirmed.order or self._spooled is None):
             self._settings.note("Another streamer has continued the stream, so recording starts again at its end")
             self._follower.continue_from(stored)
             while not self._ended and self._spool.first_number != self._follower.continued_at:
@@ -232,6 +234,7 @@ class Streamer:
                     time.sleep(0.1)
                 else:
                     self._spool.remove_first()
+        self._spool.confirm()
         self._is_provisional = False
 
     def _upload(self) -> None:
@@ -325,10 +328,6 @@ class Streamer:
         with suppress(ArchivedError):
             content = successors.read(self._store, self._settings.path.key(TEST_REQUEST)) or b""
         self._shared.test_key = content[:_LONGEST_TEXT].decode(errors="replace").strip()
-
-
-def _order(position: Position) -> tuple[int, str, int]:
-    return position.timeline.number, position.timeline.id, position.last
 
 
 def _error(error: BackupError | None) -> dict[str, str] | None:

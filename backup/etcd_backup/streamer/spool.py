@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import hashlib
+import json
 import os
 import re
 import threading
 from collections import deque
+from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_backup.errors import DamagedError, LocalError
 from etcd_backup.formats.segment import NO_DIGEST, parse_name
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
 
 _FILE = re.compile(r"([0-9]{20})\+(.+)")
 _BLOCK = 4096
-_POSITION = "position"
+_POSITION, _UNCONFIRMED = "position", "unconfirmed"
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +33,18 @@ class Position:
     timeline: Timeline
     last: int = 0
     digest: str = NO_DIGEST
+
+    @property
+    def order(self) -> tuple[int, str, int]:
+        """The key by which later positions of a stream sort last."""
+        return self.timeline.number, self.timeline.id, self.last
+
+
+class Unconfirmed(NamedTuple):
+    """The objects from `number` on continue a position with this `order`, which may not be the end in the store."""
+
+    number: int
+    order: tuple[int, str, int]
 
 
 class Spool:
@@ -47,6 +61,21 @@ class Spool:
         self.next_number = int(files[-1].name.partition("+")[0]) + 1 if files else 0
         self._changed = threading.Condition()
         self.size = sum(size for _, size in self._waiting)
+        self.unconfirmed: Unconfirmed | None = None
+        with suppress(FileNotFoundError):
+            number, order = json.loads((self._folder / _UNCONFIRMED).read_bytes())
+            self.unconfirmed, self.next_number = Unconfirmed(number, tuple(order)), max(self.next_number, number)
+
+    def begin_unconfirmed(self, position: Position) -> None:
+        """Note that the next objects continue `position` without the store's word. An earlier note stays."""
+        with self._changed:
+            self.unconfirmed = self.unconfirmed or Unconfirmed(self.next_number, position.order)
+            self._write(_UNCONFIRMED, json.dumps(self.unconfirmed).encode())
+
+    def confirm(self) -> None:
+        """Note that all objects may be uploaded."""
+        (self._folder / _UNCONFIRMED).unlink(missing_ok=True)
+        self.unconfirmed = None
 
     @property
     def is_full(self) -> bool:

@@ -46,7 +46,8 @@ def test_a_restarted_streamer_records_while_the_store_denies_access(site, locati
             assert pairs(restored) == expected
 
 
-def test_a_spool_that_another_streamer_has_overtaken_adds_nothing_unchecked(site, location, proxy, tmp_path):
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_spool_that_another_streamer_has_overtaken_adds_nothing_unchecked(site, location, proxy, tmp_path, restarts):
     (member,) = site.cluster(1)
     with streamed(replace(location, endpoint_url=proxy.url), tmp_path, [member]) as agent:
         assert agent.begin(spool="old").stop() == 0
@@ -56,6 +57,9 @@ def test_a_spool_that_another_streamer_has_overtaken_adds_nothing_unchecked(site
         proxy.profile = Denying()
         streamer = agent.stream(spool="old")
         await_spooled(streamer, tmp_path / "old", revision := write(member, 3, b"later"))
+        if restarts:
+            streamer.kill()
+            streamer = agent.stream(spool="old")
         proxy.profile = Profile()
         streamer.reach(revision)
         assert "recording starts again at its end" in streamer.log
