@@ -83,7 +83,7 @@ def audit(store: Store, path: BackupPath) -> Audit:
     refusals = _refusals(store, own[:_PROBED])
     lost = _losses(own, refusals)
     readable = [each for each in own[:_PROBED] if each.path not in lost]
-    lost |= dict.fromkeys(changed(store, readable, written), "its data was written again, with other content")
+    lost |= dict.fromkeys(changed(store, readable, written), "its data was written again after it was checked")
     sound = _newest([each for each in own if each.path not in lost], State.VERIFIED)
     for backup in own:
         may_be_last_tested = backup.path.key(RESTORE_TEST) in written and (not sound or backup.may_be_newer_than(sound))

@@ -156,4 +156,4 @@ def test_the_audit_of_a_copy_depends_on_its_bytes_and_not_on_its_dates(site, loc
 
         original, data = audit(), store.get(key)
         assert audit(data) == audit() == original
-        assert audit(data[::-1])["lost"] == audit()["lost"] == ["b0: its data was written again, with other content"]
+        assert audit(data[::-1])["lost"] == audit()["lost"] == ["b0: its data was written again after it was checked"]
