@@ -60,7 +60,7 @@ def _has_expired(files: Mapping[str, bytes | None], by: datetime) -> bool:
 
 
 def nobody_is_locked_out(world: World, *, neglected_until: datetime | None = None) -> None:
-    """Require that every new connection would work, also if etcd restarted now with the files that it has mounted.
+    """Require that every new connection would work, even if etcd restarted now with the files that it has mounted.
 
     The operator couldn't renew what had expired by `neglected_until`.
     """

@@ -143,7 +143,7 @@ class Store:
         return self._list(start).objects
 
     def versioned_keys(self, path: str) -> Iterator[str]:
-        """Yield the key of each version below `path`, also if a delete marker hides it."""
+        """Yield the key of each version below `path`, even if a delete marker hides it."""
         for page, _ in self._versions(f"{path}/" if path else ""):
             yield from (each["Key"].removeprefix(self._key("")) for each in page)
 

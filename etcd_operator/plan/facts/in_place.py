@@ -67,7 +67,7 @@ def earlier_claims(observed: Observation) -> dict[str, Claim]:
 def source_claims(state: ClusterState, source: VolumeSource) -> dict[str, Claim]:
     """Return the claims that may have a WAL of the source cluster.
 
-    A joining member's claim may lack the label, also if it is kept after that member was given up. A claim that
+    A joining member's claim may lack the label, even if it is kept after that member was given up. A claim that
     is restored from a disk snapshot may get its volume only when a Pod uses it.
     """
     record, claims = state.record, {**state.observed.kept_claims, **state.observed.claims}
