@@ -78,7 +78,9 @@ data:
 
     restored=$(status restore.target.time)
     [ "$restored" \> "$oldest" ] || fail "the change stream ends at ${restored:-an unknown time}"
-    case $(status auth.revoked) in *'"cart-'????????'"'*) fail "cart has credentials that the export lacks" ;; esac
+    for user in $(status auth.revoked | grep -o '"cart-[a-z0-9]*"' | grep -o '[^"]*'); do
+      grep -q "$user" /export/secrets.yaml || fail "cart has credentials that the export lacks"
+    done
 
     kubectl create -f /rehearsal/login.yaml
     kubectl wait pod/login --for='jsonpath={.status.phase}=Succeeded' --timeout=5m || fail "$(kubectl logs login)"

@@ -85,6 +85,9 @@ MOVED_TO = f"{GROUP}/moved-to"
 MOVED_FROM = f"{GROUP}/moved-from"
 """The annotation of an EtcdCluster with the seals through which its data has come, for the plugin."""
 
+REVOKED_USERS = f"{GROUP}/revoked-users"
+"""The annotation of an exported client CA with `status.auth.revoked` of its cluster, separated by spaces."""
+
 TRIAL_OF = f"{GROUP}/trial-of"
 """The label of the EtcdCluster with which the plugin tries a move: the name of the cluster that moves."""
 

@@ -65,6 +65,11 @@ ALL = (
     *mutations(
         "plan/rules/users.py",
         ("unread users aren't deleted", " or isinstance(users, Unknown) or", " or"),
+        ("users revoked before a move stay revoked", "*inherited, ", ""),
+    ),
+    *mutations(
+        "../plugin/kubectl_etcd/commands/move/export.py",
+        ("users revoked before a move are exported", '" ".join(revoked)', '""'),
     ),
     *mutations(
         "resources/users.py",

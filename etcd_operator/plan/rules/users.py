@@ -11,6 +11,8 @@ from etcd_operator.plan.facts.users import deleted_users, is_settled, pending_ch
 from etcd_operator.plan.model import ChangeAuth
 from etcd_operator.plan.state import act, wait
 from etcd_operator.record.users import AuthRecord
+from etcd_operator.resources.names import Identity
+from etcd_operator.resources.ownership import REVOKED_USERS
 
 if TYPE_CHECKING:
     from etcd_operator.plan.model import Plan
@@ -33,13 +35,21 @@ def next_auth_record(observed: Observation) -> AuthRecord:
     # A new cluster has other data than the saved value describes, and so has one that was rolled back.
     synced = saved.synced and cluster.record.accepts_clients and not cluster.record.rolled_back
     if not isinstance(store, auth.AuthStore) or isinstance(users, Unknown):
-        return AuthRecord(managed=True, revoked=saved.revoked, synced=synced)
+        return AuthRecord(managed=True, revoked=_revoked(observed, ()), synced=synced)
     settled = is_settled(observed)
     if cluster.spec.auth is None and not users and settled:
         return AuthRecord()
-    revoked = tuple(dict.fromkeys((*saved.revoked, *deleted_users(observed, store, users))))[-REVOKED_KEPT:]
+    revoked = _revoked(observed, deleted_users(observed, store, users))
     removing = unnamed_users(observed, store, users)
     return AuthRecord(managed=True, removing=removing, revoked=revoked, synced=settled or synced)
+
+
+def _revoked(observed: Observation, deleted: tuple[str, ...]) -> tuple[str, ...]:
+    """Include the users that the previous owner of the client CA has revoked: their certificates are valid here too."""
+    cluster = observed.cluster
+    ca = observed.secrets.get(Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid).client_ca_secret)
+    inherited = ca.meta.annotations.get(REVOKED_USERS, "").split() if ca else ()
+    return tuple(dict.fromkeys((*inherited, *cluster.auth.revoked, *deleted)))[-REVOKED_KEPT:]
 
 
 def sync_users(state: ClusterState) -> Plan | None:

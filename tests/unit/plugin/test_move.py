@@ -10,7 +10,15 @@ import pytest
 import yaml
 
 from etcd_operator.api.adoption import ADOPT_FOR
-from etcd_operator.resources.ownership import CLUSTER, MOVED_TO, PASSWORD_FOR, ROTATE, TAKE_OVER, UNDO_SEAL
+from etcd_operator.resources.ownership import (
+    CLUSTER,
+    MOVED_TO,
+    PASSWORD_FOR,
+    REVOKED_USERS,
+    ROTATE,
+    TAKE_OVER,
+    UNDO_SEAL,
+)
 from kubectl_etcd import follow, interruption
 from kubectl_etcd.__main__ import run
 from kubectl_etcd.cli import move_cli
@@ -234,6 +242,14 @@ def test_moving_back_brings_no_revoked_user_or_permission_back(types, world):
     assert (cart["spec"], cart["metadata"]["annotations"]) == ({"clusterName": "orders"}, {ROTATE: "2"})
     assert world.old.credentials() == world.new.credentials()
     assert "Moved." in types(world.old, THERE)
+
+
+def test_the_names_of_revoked_users_travel_with_the_ca(types, world):
+    for source, to, line, names in ((world.old, world.new, THERE, "a"), (world.new, world.old, BACK, "a b")):
+        source.put("etcdclusters", "orders", status={"auth": {"revoked": names.split()}})
+        assert f"{REVOKED_USERS}: {names}\n" in types(source, "export-secrets orders")
+        types(source, line)
+        assert to.objects["secrets", "orders-client-ca"]["metadata"]["annotations"] == {REVOKED_USERS: names}
 
 
 def test_moving_back_never_disables_authentication(types, world):

@@ -9,6 +9,7 @@ from etcd_operator.controllers.user import UserObservation, user_status
 from etcd_operator.observation import Unknown
 from etcd_operator.plan.rules.users import next_auth_record
 from etcd_operator.record import Rollback
+from etcd_operator.resources.ownership import REVOKED_USERS
 from etcd_operator.resources.users import CLIENT_ROLE, Credentials
 from etcd_operator.status import users
 from etcd_operator.status.health import health
@@ -92,6 +93,16 @@ def test_a_failed_read_keeps_what_was_known_but_no_announced_deletion():
 def test_a_secret_that_was_replaced_during_a_failed_read_is_not_ready():
     seen = with_users(store=Unknown("timeout"), saved=Credentials(SECOND))
     assert status_of(with_status(seen, {"auth": auth_status(with_users())}))["conditions"][0]["reason"] == "Pending"
+
+
+@pytest.mark.parametrize("store", [a_store(), Unknown("no member runs yet")])
+def test_users_that_were_revoked_before_a_move_stay_revoked(store):
+    seen = with_status(with_users(store=store), {"auth": {"revoked": ["own", "both"]}})
+    ca = seen.secrets["orders-client-ca"]
+    moved = having(seen, replace(ca, meta=replace(ca.meta, annotations={REVOKED_USERS: "both other"})))
+    saved = {"auth": auth_status(moved)}
+    for later in (moved, seen):  # an older export may replace the annotation
+        assert auth_status(with_status(later, saved))["revoked"] == ["both", "other", "own"]
 
 
 def test_a_rollback_forgets_that_the_users_were_right_but_not_who_was_revoked():

@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.adoption import ADOPT_FOR
 from etcd_operator.observe import parse
+from etcd_operator.record.users import read_auth
 from etcd_operator.resources.ca_secret import read_ca
 from etcd_operator.resources.names import Identity
-from etcd_operator.resources.ownership import CLUSTER, PASSWORD_FOR, TAKE_OVER, TRUE, USER
+from etcd_operator.resources.ownership import CLUSTER, PASSWORD_FOR, REVOKED_USERS, TAKE_OVER, TRUE, USER
 from etcd_operator.resources.secret import TOKEN_KEY
 from etcd_operator.resources.users import PASSWORD, secret_of
 from kubectl_etcd.cluster.clusters import label, name_of
@@ -41,7 +42,10 @@ def secrets(side: Side, cluster: Json, users: list[Json]) -> list[Json]:
         else:
             warn(f"EtcdUser {name_of(user)} has no Secret of its own, so it would get new credentials")
     if spec["tls"]["client"] in {"Mutual", "Server"}:
-        found.append(_secret(identity.client_ca_secret, _ca(side, own.get(identity.client_ca_secret)), offer))
+        ca = _secret(identity.client_ca_secret, _ca(side, own.get(identity.client_ca_secret)), offer)
+        if revoked := read_auth(cluster.get("status", {})).revoked:
+            ca["metadata"]["annotations"] = {REVOKED_USERS: " ".join(revoked)}
+        found.append(ca)
     return found
 
 
