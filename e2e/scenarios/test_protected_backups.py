@@ -1,10 +1,12 @@
-"""A stream outlasts wrong keys, and its last write outlasts the deletion of every object in a versioned bucket."""
+"""A stream outlasts wrong keys, and all writes up to a seal outlast the deletion of a versioned bucket's objects."""
 
 from e2e.support.clusters import EtcdCluster
 from e2e.support.kube import Kind
+from e2e.support.service import service
 from e2e.support.store import BUCKET, KEYS, Store, secret
-from e2e.support.streams import BACKUP, has_uploaded, streams
+from e2e.support.streams import BACKUP, has_uploaded, seal, streams
 from e2e.support.waiting import eventually
+from e2e.support.writer import Writer
 
 
 def test_the_originals_are_restored_instead_of_an_empty_cluster(cluster, kube, namespace):
@@ -23,8 +25,12 @@ def test_the_originals_are_restored_instead_of_an_empty_cluster(cluster, kube, n
     before = streamer()
     kube.apply(secret("s3-credentials", KEYS), namespace=namespace)
     with streams(orders).etcd() as etcd:
-        has_uploaded(orders, revision := etcd.put("order", "the last write"))
+        has_uploaded(orders, etcd.put("order", "uploaded"))
     assert streamer() == before
+    with Writer(service(orders), interval=0.1) as writer:
+        sealed = seal(orders, 1)
+    assert sealed["phase"] == "Sealed", sealed
+    revision = sealed["revision"]
 
     def nothing_writes():
         assert [
@@ -44,4 +50,6 @@ def test_the_originals_are_restored_instead_of_an_empty_cluster(cluster, kube, n
     orders.becomes_blocked("BackupRejected", "set a target")
     orders.apply(replicas=1, bootstrap={"restore": {"target": {"storeName": "originals", "revision": revision}}})
     with orders.becomes_healthy().etcd() as etcd:
-        assert etcd.get("order") == "the last write"
+        assert etcd.get("order") == "uploaded"
+        assert writer.acknowledged
+        assert [key for key in writer.acknowledged if etcd.get(key) != key] == []

@@ -5,21 +5,9 @@ from e2e.support.plugin import Plugin
 from e2e.support.restores import EtcdRestore
 from e2e.support.service import service
 from e2e.support.store import Store
-from e2e.support.streams import BACKUP, streams
-from e2e.support.waiting import eventually
+from e2e.support.streams import BACKUP, seal, streams
 from e2e.support.writer import Writer
 from etcd_operator.resources.ownership import UNDO_SEAL
-
-
-def seal(cluster, attempt):
-    def has_ended():
-        status = cluster.status()
-        found = status.get("seal", {})
-        assert (found.get("attempt"), found.get("phase")) in {(attempt, "Sealed"), (attempt, "Aborted")}, status["plan"]
-        return found
-
-    cluster.change(seal={"clusterID": cluster.status()["clusterID"], "attempt": attempt})
-    return eventually(has_ended)
 
 
 def test_a_cluster_is_sealed_resumed_sealed_again_and_replaced(cluster, kube, namespace):

@@ -1,4 +1,4 @@
-"""Waits for a cluster's change stream."""
+"""Waits for a cluster's change stream, and seals it."""
 
 import json
 
@@ -36,3 +36,16 @@ def has_uploaded(cluster: EtcdCluster, revision: int) -> None:
         assert report.get("protectedRevision", 0) >= revision, report
 
     eventually(check)
+
+
+def seal(cluster: EtcdCluster, attempt: int) -> Json:
+    """Request a seal, and return `status.seal` once it is complete or aborted."""
+
+    def has_ended() -> Json:
+        status = cluster.status()
+        found: Json = status.get("seal", {})
+        assert (found.get("attempt"), found.get("phase")) in {(attempt, "Sealed"), (attempt, "Aborted")}, status["plan"]
+        return found
+
+    cluster.change(seal={"clusterID": cluster.status()["clusterID"], "attempt": attempt})
+    return eventually(has_ended)
