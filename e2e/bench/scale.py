@@ -28,7 +28,7 @@ def _in(bench: Bench) -> Result:
 
 SCALE_OUT = Scenario(
     title="scale from three members to five, until all five vote and serve reads; baseline: creating the StatefulSet",
-    goals=(Goal("ratio", "≤", 1.8), *PLANNED_CHANGE_GOALS),
+    goals=(Goal("ratio", "≤", 1.4), *PLANNED_CHANGE_GOALS),
     measure=_out,
 )
 

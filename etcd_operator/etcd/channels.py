@@ -83,6 +83,13 @@ class Channels:
         for connection in [self.connections.pop(member) for member in self.connections.keys() - set(members)]:
             await connection.channel.close()
 
+    def is_connecting(self, at: Endpoint) -> bool:
+        """Return whether a connection attempt to the member is under way."""
+        connection = self.connections.get(at.member)
+        if connection is None or connection.address != at.address:
+            return False
+        return connection.channel.get_state() is grpc.ChannelConnectivity.CONNECTING
+
     async def log_in(self, at: Endpoint, login: Login, *, within: float) -> str:
         """Return a token for the user."""
         request = rpc_pb2.AuthenticateRequest(name=login.user, password=login.password)

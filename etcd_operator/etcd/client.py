@@ -168,6 +168,10 @@ class EtcdClient(Protocol):
         """
         ...
 
+    def is_connecting(self, at: Endpoint) -> bool:
+        """Return whether the member has yet to answer the connection attempt of an earlier call."""
+        ...
+
     def doubts_connections(self) -> bool:
         """Return whether the last new connection to a member has failed, even if that isn't a problem yet."""
         ...

@@ -120,6 +120,10 @@ class GrpcEtcdClient:
         connection.connected_at, connection.failures = time.monotonic(), 0
         return None
 
+    def is_connecting(self, at: Endpoint) -> bool:
+        """See `EtcdClient.is_connecting`."""
+        return self._channels.is_connecting(at)
+
     def doubts_connections(self) -> bool:
         """See `EtcdClient.doubts_connections`."""
         return any(connection.failures for connection in self._channels.connections.values())

@@ -47,21 +47,22 @@ async def read(etcd: EtcdClient, observed: Observation, highest: KnownRevision |
     """
     endpoints = _endpoints(observed)
     await etcd.retain_only((*endpoints, *observed.cluster.source_urls.values()))
-    answers = await asyncio.gather(
-        *(
-            ask(
-                etcd,
-                endpoint,
-                within=_deadline(observed, name),
-                starts=not observed.pods[name].receives_traffic,
-                at_least=0 if highest is None else highest.revision,
-                lacked_quorum=bool(observed.cluster.reported.revision),
-            )
-            for name, endpoint in endpoints.items()
-        )
-    )
+    at_least = 0 if highest is None else highest.revision
+    answers = await asyncio.gather(*(_ask_pod(etcd, observed, each, at_least) for each in endpoints.values()))
     views = dict(zip(endpoints, answers, strict=True))
     return Etcd(views=views, members=best_list(answers), endpoints=endpoints, highest=highest)
+
+
+async def _ask_pod(etcd: EtcdClient, observed: Observation, endpoint: Endpoint, at_least: int) -> MemberView:
+    """A new member may leave a connection unanswered for seconds while it already votes. No reconcile waits twice."""
+    pod, within = observed.pods[endpoint.member], _deadline(observed, endpoint.member)
+    starts, lacked_quorum = not pod.receives_traffic, bool(observed.cluster.reported.revision)
+    if starts and pod.first_start and observed.cluster.record.bootstrapped and etcd.is_connecting(endpoint):
+        reads_ok = await etcd.reads_ok(endpoint, within=within)
+        if etcd.is_connecting(endpoint):
+            silent = Unknown(f"{endpoint.member} at {endpoint.address} doesn't accept connections yet")
+            return MemberView(silent, silent, reads_ok=reads_ok)
+    return await ask(etcd, endpoint, within=within, starts=starts, at_least=at_least, lacked_quorum=lacked_quorum)
 
 
 def best_list(views: Iterable[MemberView]) -> MemberList | Unknown:

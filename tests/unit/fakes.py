@@ -225,6 +225,10 @@ class FakeEtcd:
         self.asked_at_metrics_port.append(at.member)
         return at.member in self.serving_reads
 
+    def is_connecting(self, _at: Endpoint) -> bool:
+        """See `EtcdClient.is_connecting`."""
+        return False
+
     def doubts_connections(self) -> bool:
         """See `EtcdClient.doubts_connections`."""
         return False

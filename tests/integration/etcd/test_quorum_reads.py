@@ -1,10 +1,13 @@
 """A member's metrics port reports whether it can read with a quorum, even before the member serves clients."""
 
+import socket
 from dataclasses import replace
+
+import pytest
 
 from e2e.support.ports import free_ports
 from etcd_operator.etcd.client import Endpoint
-from etcd_operator.etcd.errors import UnansweredError
+from etcd_operator.etcd.errors import EtcdError, UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
 from tests.integration.etcd_servers import (
@@ -95,3 +98,19 @@ async def test_an_unreachable_member_counts_as_unable_to_read(client: GrpcEtcdCl
     at = Endpoint("m0", "127.0.0.1:1", None)
     assert not await client.reads_ok(at, within=1.0)
     assert not await client.reads_ok(replace(at, metrics_url=f"http://127.0.0.1:{port}"), within=1.0)
+
+
+async def test_a_connection_attempt_outlasts_the_call_that_began_it(client):
+    with socket.create_server(("127.0.0.1", 0)) as listener:  # like the client port of a member that doesn't serve yet
+        at = Endpoint("new", f"127.0.0.1:{listener.getsockname()[1]}", None)
+        assert not client.is_connecting(at)
+        with pytest.raises(EtcdError):
+            await client.status(at, within=0.1)
+        assert client.is_connecting(at)
+        assert not client.is_connecting(replace(at, address="127.0.0.1:1"))
+
+        async def gives_up():
+            if client.is_connecting(at):
+                raise UnansweredError(at.member, "it is still connecting")
+
+        await until(gives_up)

@@ -288,3 +288,15 @@ async def test_the_list_of_a_member_that_is_behind_comes_last():
     statuses = {A.name: a_status(A, leader=A), B.name: a_status(B, leader=B, revision=100)}
     etcd = FakeEtcd(statuses=statuses, lists={A.name: a_member_list(A), B.name: AGREED})
     assert (await read(etcd, an_observation(Stage.STABLE), KnownRevision(A.name, 100, NOW))).members == AGREED
+
+
+@pytest.mark.parametrize(
+    ("voter", "first_start", "is_asked"), [(False, True, False), (False, False, True), (True, True, True)]
+)
+async def test_only_a_new_member_is_passed_over_while_its_connection_is_pending(
+    monkeypatch, voter, first_start, is_asked
+):
+    monkeypatch.setattr(FakeEtcd, "is_connecting", lambda _, at: at.member == C.name)
+    pod = replace(a_pod(C.name, voter=voter), first_start=first_start)
+    found = await read(answering(*MEMBERS[:3]), having(an_observation(Stage.STABLE), pod))
+    assert (found.views[C.name].healthy, found.members) == (is_asked, AGREED)
