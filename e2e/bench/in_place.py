@@ -68,7 +68,7 @@ def _from_volumes(bench: Bench) -> Result:
 
 FROM_BACKUP = Scenario(
     title=f"replace the data of a running cluster with a backup of {SMALL} MiB; baseline: creating the StatefulSet",
-    goals=(Goal("outage_ratio", "≤", 1.5),),
+    goals=(Goal("outage_ratio", "≤", 1.3),),
     measure=_from_backup,
 )
 FROM_VOLUMES = Scenario(

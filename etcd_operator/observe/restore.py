@@ -14,6 +14,7 @@ from etcd_operator.observe.agent import ask_agent
 from etcd_operator.observe.container_problem import CONFIG_TROUBLE, IMAGE_TROUBLE
 from etcd_operator.observe.containers import container_error, report_of, unscheduled
 from etcd_operator.observe.stores import find_store
+from etcd_operator.resources.containers import VERSION_CONTAINER
 from etcd_operator.resources.restore_pod import (
     COPY,
     DEFRAGMENT,
@@ -35,10 +36,10 @@ if TYPE_CHECKING:
     from etcd_operator.kube.port import Kube
     from etcd_operator.observation import Cluster
 
-_OWN = frozenset({FIND, COPY, REPLAY, FETCH, RESTORE, DEFRAGMENT, PUBLISH, INSPECT, MARK})
+_OWN = frozenset({FIND, COPY, REPLAY, FETCH, RESTORE, DEFRAGMENT, PUBLISH, INSPECT, MARK, VERSION_CONTAINER})
 """All other containers were injected, and may keep running."""
 
-_LAST = frozenset({FIND, PUBLISH, INSPECT, MARK})
+_LAST = frozenset({FIND, PUBLISH, INSPECT, MARK, VERSION_CONTAINER})
 
 _CRASHES = 3
 """How often etcd must have exited on the copy of a volume before the Pod counts as failed."""

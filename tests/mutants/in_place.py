@@ -4,6 +4,11 @@ from tests.mutants.mutation import mutations
 
 ALL = (
     *mutations(
+        "plan/in_place/second_volume.py",
+        ("an early volume doesn't put a quorum into one zone", 'node.zone if has_zones else ""', '""'),
+        ("an early volume doesn't ignore the user's topology", " or has_own_topology(new.spec)", ""),
+    ),
+    *mutations(
         "plan/facts/in_place.py",
         ("a time in the future never stops a cluster", "target.time > request.created + _CLOCKS_DIFFER", "False"),
         ("a revision in the future never stops a cluster", "elif is_own and ", "elif False and "),

@@ -168,6 +168,23 @@ def _majority_lost(members: int, how: str) -> Scenario:
     return _scenario(name, restored(members), *script, change={"replicas": members}, disturbed=disturbed)
 
 
+def _has_second_volume(world):
+    joining = world.record.in_place.other.joining if _is_prepared(world) else ()
+    claim = world.server.find(Kind.CLAIM, NAMESPACE, joining[0]) if joining else None
+    return claim is not None and claim["status"]["phase"] == "Bound"
+
+
+def _second_node_is_off(world):
+    claim = world.server.get(Kind.CLAIM, NAMESPACE, world.record.in_place.other.joining[0])
+    world.nodes.power_off(claim["metadata"]["annotations"][SELECTED_NODE])
+
+
+def _restored_on_three_nodes(world):
+    restored(3)(world)
+    nodes = {world.server.get(Kind.POD, NAMESPACE, name)["spec"]["nodeName"] for name in world.members}
+    require(world, len(nodes) == 3, f"the members run on {nodes}")
+
+
 _SERVES = triggers.receives_traffic(3)
 _ONE = {"replicas": 1}
 _DELETE = {"storage": {"whenDeleted": "Delete"}}
@@ -177,6 +194,22 @@ FROM_VOLUMES = _majority_lost(3, "claim")
 
 _BACKUPS = (
     FROM_BACKUP,
+    _scenario(
+        "a paused restore in place has the second volume",
+        _restored_on_three_nodes,
+        *_from_backup(paused=True),
+        requests.resume(when=_has_second_volume),
+    ),
+    replace(
+        _scenario(
+            "a restore in place loses the node of the second volume",
+            restored(3),
+            *_from_backup(paused=True),
+            Event("that node is off", _has_second_volume, _second_node_is_off),
+            requests.resume(when=NOTICED),
+        ),
+        settle_time=timedelta(minutes=20),
+    ),
     _scenario(
         "1 member is restored in place from a backup", restored(1), *_from_backup(1), change=_ONE, disturbed=False
     ),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from etcd_operator.agent_api.name_set import encode
 from etcd_operator.api.times import timestamp
 from etcd_operator.etcd.errors import hex_id
+from etcd_operator.resources.containers import VERSION_CONTAINER
 from etcd_operator.resources.flags import DATA_DIR
 from etcd_operator.resources.restore_pod import COPY, FETCH, FIND, PUBLISH, RESTORE, RESTORES
 from etcd_operator.resources.volume_pod import INSPECT, MARK
@@ -98,6 +99,8 @@ def ended(pod: Json, etcd: Etcd, store: BackupStore, claims: list[str], *, now: 
     """
     every = (*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"])
     containers = {each["name"]: each.get("args", []) for each in every}
+    if VERSION_CONTAINER in containers:
+        return _status(now, {VERSION_CONTAINER: {}})
     try:
         return _status(now, _reports(containers, etcd, store, claims, old))
     except _FailedError as failed:

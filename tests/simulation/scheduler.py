@@ -57,13 +57,22 @@ def _place(server: ApiServer, pod: Json, claims: list[Json]) -> Json | str:
     """Return the node that the Pod prefers, then the one with the fewest Pods. If it can't run on any, return why."""
     volume_nodes = {claim["metadata"].get("annotations", {}).get(SELECTED_NODE) for claim in claims}
     nodes = server.list(Kind.NODE)
-    here = [found for found in nodes if volume_nodes <= {None, found["metadata"]["name"]}]
+    here = [found for found in nodes if volume_nodes <= {None, found["metadata"]["name"]} and _allows(pod, found)]
     able = [found for found in here if _ready(found) and not found["spec"].get("unschedulable")]
     free = [found for found in able if _used(server, found) < found["status"]["allocatable"]["pods"]]
     if free:
         return min(free, key=lambda found: (_anti_affinity(server, pod, found), _used(server, found)))
     reason = "Insufficient memory" if able else "untolerated taint" if here else "volume node affinity conflict"
     return f"0/{len(nodes)} nodes are available: {len(nodes)} {reason}."
+
+
+def _allows(pod: Json, found: Json) -> bool:
+    """Return whether the `NotIn` expressions of the Pod's required node affinity allow a node."""
+    rules = (pod["spec"].get("affinity") or {}).get("nodeAffinity", {})
+    terms = rules.get("requiredDuringSchedulingIgnoredDuringExecution", {}).get("nodeSelectorTerms", [{}])
+    values = {**found["metadata"].get("labels", {}), "metadata.name": found["metadata"]["name"]}
+    lists = ([it for each in term.values() for it in each if it["operator"] == "NotIn"] for term in terms)
+    return any(all(values.get(it["key"]) not in it["values"] for it in each) for each in lists)
 
 
 def _anti_affinity(server: ApiServer, pod: Json, found: Json) -> int:

@@ -11,11 +11,13 @@ from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.evidence import evidence
 from etcd_operator.plan.facts.in_place import patch_command
 from etcd_operator.plan.facts.restore import restore_blockers
+from etcd_operator.plan.in_place.second_volume import provision_second
 from etcd_operator.plan.in_place.volumes import select_volume
 from etcd_operator.plan.model import Blocker, Create, Delete, Plan
 from etcd_operator.plan.restore_pods import deletion
 from etcd_operator.plan.rules.restore import record_restored, restart_restore, restore_first_member, select_backup
 from etcd_operator.plan.rules.versions import set_version
+from etcd_operator.plan.state import with_steps
 from etcd_operator.record import Doubt, PendingCleanup
 from etcd_operator.recovery.copies import Medium
 from etcd_operator.recovery.inventory import is_given_up
@@ -46,6 +48,7 @@ def prepare(old: ClusterState, new: ClusterState, request: RestoreRequest) -> Pl
     if decision is None:
         plans = (restore_first_member(new), _first_claim(new), _inspections_ended(old, new))
         decision = combined(new, [plan for plan in plans if plan is not None] or [_prepared(new)])
+        decision = with_steps(decision, tuple(provision_second(new)))
     blocked = () if decision.record != new.record else (*_claim_blockers(new), *restore_blockers(new))
     decision = replace(decision, blocked=tuple(_with_remedy(old, request, each) for each in blocked))
     return with_backup_verdict(new, decision)

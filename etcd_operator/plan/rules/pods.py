@@ -82,7 +82,7 @@ def ensure_pods(state: ClusterState) -> Plan | None:
     """
     record = state.record
     members = record.joining if record.restoring else record.all_members
-    eligible = (member for member in members if not _gets_no_pod(state, member))
+    eligible = (member for member in members if not (_gets_no_pod(state, member) or _is_placed_later(state, member)))
     steps = tuple(step for member in eligible for step in _steps(state, member))
     if steps:
         return Plan(Action.CREATE_PODS, "; ".join(step.why for step in steps), record, steps)
@@ -124,6 +124,18 @@ def _gets_no_pod(state: ClusterState, member: str) -> bool:
             return True
         case RemovalCause.NODE_LOST | RemovalCause.VOLUME_CHANGE:
             return False
+
+
+def _is_placed_later(state: ClusterState, member: str) -> bool:
+    """Return whether a restored cluster's member has no volume yet, and must wait for the Pods of those that have one.
+
+    The scheduler spreads Pods, not volumes. So it could choose a node to which another member is already bound.
+    """
+    record, observed = state.record, state.observed
+    if record.bootstrapped or record.restoring or member not in record.joining or member in observed.pods:
+        return False
+    placed = {name for name in record.all_members if (it := observed.claims.get(name)) and (it.bound or it.node)}
+    return member not in placed and not placed <= observed.pods.keys()
 
 
 def _running(state: ClusterState, member: str) -> bool:
@@ -274,15 +286,15 @@ def _start(state: ClusterState, member: str) -> FirstStart | Restart | None:
     record = state.record
     if not record.bootstrapped and record.restore is None and member not in record.joining:
         return FirstStart(InitialClusterState.NEW, peers=tuple(name for name in record.voters if name != member))
-    membership = state.membership
+    membership, pull = state.membership, member not in record.joining or not has_image(state, member)
     if membership is None and member in record.joining and not bootstrap_disabled(state, member):
-        return None if record.bootstrapped else FirstStart(InitialClusterState.EXISTING, peers=record.voters)
+        early = FirstStart(InitialClusterState.EXISTING, peers=record.voters, pull_image_first=pull)
+        return None if record.bootstrapped else early
     if membership is None or not may_bootstrap(state, member):
         return _restart(state, member)
     urls = membership.healthy_urls(without=member)
     if not urls:
         return None
-    pull = member not in record.joining or not has_image(state, member)
     return FirstStart(InitialClusterState.EXISTING, cluster_id=record.cluster_id, pull_image_first=pull, peer_urls=urls)
 
 

@@ -46,6 +46,7 @@ from etcd_operator.plan.restore_pods import NODE_LOST_AFTER, deletion, is_lost, 
 from etcd_operator.plan.state import act
 from etcd_operator.record import ClusterRecord, PendingCleanup, RemovalCause, Restore, RestorePhase, StreamPoint
 from etcd_operator.resources.claim import REQUESTED_STORAGE, requested_storage
+from etcd_operator.resources.provision_pod import provision_pod_name
 from etcd_operator.resources.quantity import rounded
 
 if TYPE_CHECKING:
@@ -308,9 +309,10 @@ def restore_first_member(state: ClusterState) -> Plan | None:
 
 
 def _unneeded(state: ClusterState) -> Iterator[Delete]:
-    needed = state.record.voters[0] if state.record.restoring else None
+    record = state.record
+    needed = (record.voters[0], *map(provision_pod_name, record.joining)) if record.restoring else ()
     for name, pod in state.observed.restore_pods.items():
-        if name != needed and (step := deletion(state, pod, f"Pod {name} is no longer needed")):
+        if name not in needed and (step := deletion(state, pod, f"Pod {name} is no longer needed")):
             yield step
 
 
