@@ -51,13 +51,14 @@ class Problem:
     """Why a Pod or a claim has a problem. The message comes from Kubernetes.
 
     `revision` is the database's revision if the start check found it too old. `differs` is whether etcd has exited
-    because a peer has other data.
+    because a peer has other data, and `of_defragmentation` whether that init container has failed.
     """
 
     cause: Cause
     message: str
     revision: int | None = None
     differs: bool = False
+    of_defragmentation: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +113,11 @@ class Pod:
     def fails_initial_check(self) -> bool:
         """Whether etcd doesn't start because a peer has other data. Either of them may be the damaged one."""
         return self.problem is not None and self.problem.differs
+
+    @property
+    def defragmentation_failure(self) -> str:
+        """Why the defragmentation before etcd's start has failed; empty if it hasn't."""
+        return self.problem.message if self.problem is not None and self.problem.of_defragmentation else ""
 
     @property
     def receives_traffic(self) -> bool:

@@ -8,13 +8,14 @@ from etcd_operator.agent_api.untrusted import printable
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.observe.damage_messages import corruption_reason
 from etcd_operator.observe.remedies import FOR_MEMBERS, how_it_ended, remedy
-from etcd_operator.resources.pod import ETCD_CONTAINER, START_CHECK_CONTAINER, START_COMMAND, VERSION_CONTAINER
+from etcd_operator.resources.containers import DEFRAGMENT_CONTAINER, INIT_CONTAINERS
+from etcd_operator.resources.pod import ETCD_CONTAINER, START_CHECK_CONTAINER, START_COMMAND
 from etcd_operator.startcheck.check import ExitCode, verdict_of
 
 if TYPE_CHECKING:
     from etcd_operator.api.cluster import Json
 
-OWN_CONTAINERS = frozenset({ETCD_CONTAINER, VERSION_CONTAINER, START_CHECK_CONTAINER})
+OWN_CONTAINERS = INIT_CONTAINERS | {ETCD_CONTAINER}
 """All others were injected, for example by a service mesh, and say nothing about etcd."""
 
 IMAGE_TROUBLE = frozenset(
@@ -51,14 +52,19 @@ def container_problem(container: Json) -> Problem | None:
         return Problem(Cause.IMAGE, f"{container['image']}: {waiting.get('message', reason)}")
     if reason in CONFIG_TROUBLE:
         return Problem(Cause.CONTAINER_CONFIG, said)
+    if name == DEFRAGMENT_CONTAINER and ended.get("exitCode"):
+        return Problem(Cause.CRASHING, _exit(name, ended), of_defragmentation=True)
     differs = name == ETCD_CONTAINER and _DIFFERS in how_it_ended({"exitCode": 0, **ended})
     return Problem(Cause.CRASHING, _end(name, ended), differs=differs) if ended.get("exitCode") else None
 
 
+def _exit(container: str, ended: Json) -> str:
+    return ": ".join(filter(None, (f"{container} exited with {ended['exitCode']}", how_it_ended(ended))))
+
+
 def _end(container: str, ended: Json) -> str:
     """Return why a container exited, and for one of the operator's what to do."""
-    cause = how_it_ended(ended)
-    message = f"{container} exited with {ended['exitCode']}" + (f": {cause}" if cause else "")
+    cause, message = how_it_ended(ended), _exit(container, ended)
     if container not in OWN_CONTAINERS:
         return message
     return message + (remedy(cause, FOR_MEMBERS) or f"; kubectl logs --previous -c {container} has its log")

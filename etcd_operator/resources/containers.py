@@ -30,6 +30,9 @@ if TYPE_CHECKING:
     from etcd_operator.resources.names import Identity
 
 ETCD_CONTAINER, VERSION_CONTAINER, START_CHECK_CONTAINER = "etcd", "etcd-version", "start-check"
+DEFRAGMENT_CONTAINER = "defragment"
+
+INIT_CONTAINERS = frozenset({VERSION_CONTAINER, START_CHECK_CONTAINER, DEFRAGMENT_CONTAINER})
 
 START_COMMAND = f"{DATA_DIR}/member/start"
 """Prefix of the links to etcd. The start check creates one for each member on its own volume.
@@ -38,8 +41,8 @@ Init containers don't run again when a container restarts in place, and Pods of 
 each takes a second. If the volume was emptied or swapped, the link doesn't exist, and the container can't start etcd.
 """
 
-ETCD = "/usr/local/bin/etcd"
-"""etcd in its image."""
+ETCD, ETCDUTL = "/usr/local/bin/etcd", "/usr/local/bin/etcdutl"
+"""The programs in etcd's image."""
 
 VOLUME_MOUNT = {"name": "data", "mountPath": "/var/lib/etcd"}
 
@@ -150,6 +153,17 @@ def _peer_arguments(identity: Identity, tls: TLS, member: str, start: FirstStart
         yield f"--peer-cert-file={TLS_DIR}/{certificate}"
         yield f"--peer-key-file={TLS_DIR}/{key}"
         yield "--peer-unverified" if tls.peer is PeerTLS.AUTO else f"--peer-trusted-ca-file={TLS_DIR}/{ca}"
+
+
+def defragment_container(spec: EffectiveSpec, *flags: str) -> Json:
+    """Return the init container that defragments the database. It must follow the start check."""
+    return {
+        **_container(spec, DEFRAGMENT_CONTAINER, image(spec), spec.image.pull_policy),
+        "command": [ETCDUTL],
+        "args": ["defrag", f"--data-dir={DATA_DIR}", *flags],
+        "env": [_SHORT_PANICS, *_heap_limit(spec)],
+        "volumeMounts": [VOLUME_MOUNT],
+    }
 
 
 def etcd_container(identity: Identity, spec: EffectiveSpec, member: str, start: FirstStart | Restart) -> Json:

@@ -8,6 +8,7 @@ from etcd_operator.api import GROUP
 from etcd_operator.api.cluster import PeerTLS
 from etcd_operator.resources.containers import (
     ETCD_CONTAINER,
+    INIT_CONTAINERS,
     INITIAL_CLUSTER_VARIABLE,
     START_CHECK_CONTAINER,
     START_COMMAND,
@@ -82,11 +83,13 @@ def member_pod(
     body["metadata"]["annotations"][APPLIED_SETTINGS] = applied_settings(spec)
     if spec.safe_to_evict is not None:
         body["metadata"]["annotations"] |= {**PROTECTED, EVICTION: "not allowed: its Pod is new"}
-    for name in {VERSION_CONTAINER, START_CHECK_CONTAINER} - {each["name"] for each in body["spec"]["initContainers"]}:
+    if isinstance(start, Restart):
+        body = with_start_options(body, spec, start)
+    for name in INIT_CONTAINERS - {each["name"] for each in body["spec"]["initContainers"]}:
         for prefix in CONTAINER_ANNOTATIONS:
             body["metadata"]["annotations"].pop(prefix + name, None)
     body["spec"] |= placement(identity, spec, leaving)
-    return with_start_options(body, spec, start) if isinstance(start, Restart) else body
+    return body
 
 
 def _body(
@@ -116,7 +119,10 @@ def users_entries(entries: dict[str, str]) -> dict[str, str]:
 def _spec(
     identity: Identity, spec: EffectiveSpec, member: str, start: FirstStart | Restart, start_check: OperatorImage
 ) -> Json:
-    has_start_check = isinstance(start, FirstStart) or start.check_volume or spec.tls.peer is PeerTLS.AUTO
+    # Unlike etcd, the defragmentation doesn't start through the link on the volume.
+    has_start_check = (
+        isinstance(start, FirstStart) or start.check_volume or start.defragment or spec.tls.peer is PeerTLS.AUTO
+    )
     checks = [start_check_container(identity, spec, member, start, start_check)] if has_start_check else []
     secrets = (*spec.image.pull_secrets, *start_check.pull_secrets)
     # etcd's files have the mode 0600. Another user can read them only after the kubelet has opened them to the group.

@@ -25,7 +25,7 @@ from etcd_operator.resources.agent import (
     with_work_space,
     work_volume,
 )
-from etcd_operator.resources.containers import ETCD, VOLUME_MOUNT, container_resources, image
+from etcd_operator.resources.containers import ETCD, ETCDUTL, VOLUME_MOUNT, container_resources, image
 from etcd_operator.resources.eviction import PROTECTED
 from etcd_operator.resources.flags import DATA_DIR
 from etcd_operator.resources.from_members import annotations_of, labels_of, node_affinity_of
@@ -68,7 +68,6 @@ PROGRESS_PORT = METRICS_PORT
 IDENTITY_KEY = "identity.txt"
 """The key of the private key in the Secret `identitySecretName`."""
 
-_ETCDUTL = "/usr/local/bin/etcdutl"
 _WORK, _IDENTITY = "/work", "/etc/backup-identity"
 IDENTITY_FILE = f"{_IDENTITY}/{IDENTITY_KEY}"
 _MOUNT = {"name": "work", "mountPath": _WORK}
@@ -252,7 +251,7 @@ def _restore_arguments(identity: Identity, spec: EffectiveSpec, member: str, res
 def _etcdutl(name: str, spec: EffectiveSpec, arguments: tuple[str, ...]) -> Json:
     return {
         **container(name, image(spec), spec.image.pull_policy, _resources(spec)),
-        "command": [_ETCDUTL],
+        "command": [ETCDUTL],
         "args": list(arguments),
         "env": [_POD_UID],
         "volumeMounts": [VOLUME_MOUNT, _MOUNT],

@@ -1,7 +1,7 @@
-"""Options for the first start of etcd in a Pod: to defragment, and to skip the comparison with its peers.
+"""Options for the first start of a Pod: to defragment before etcd starts, and to skip the comparison with its peers.
 
-etcd reads them from variables, which the kubelet takes from the Pod's annotations at each start of the container. The
-operator resets the annotations afterwards, so a later crash is followed by a quick start with the check.
+They are variables, which the kubelet takes from the Pod's annotations at each start of a container. The operator resets
+the annotations afterwards, so a later crash or reboot is followed by a quick start with the check.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_operator.api import GROUP
-from etcd_operator.etcd.versions import flags_for, parse_version
+from etcd_operator.resources.containers import defragment_container
 from etcd_operator.resources.flags import corruption_checks
 
 if TYPE_CHECKING:
@@ -18,34 +18,36 @@ if TYPE_CHECKING:
     from etcd_operator.resources.start import Restart
 
 DEFRAGMENT_AT_START = f"{GROUP}/defragment-at-start"
-"""The megabytes of free space from which etcd defragments when it starts. 0 is never."""
+"""1 while the Pod defragments when it starts, and otherwise 0. Pods of earlier releases pass it to etcd."""
+
+SKIP_DEFRAGMENTATION = f"{GROUP}/skip-defragmentation"
+"""The opposite, as the flag of `etcdutl` needs it."""
 
 INITIAL_CHECK = f"{GROUP}/initial-check"
 """Whether etcd compares its data with its peers' data when it starts. That pauses their writes."""
 
-_THRESHOLD = "bootstrap-defrag-threshold-megabytes"
-_OPTIONS = {DEFRAGMENT_AT_START: ("DEFRAGMENT_AT_START", "0"), INITIAL_CHECK: ("INITIAL_CHECK", "true")}
-"""The variable for each annotation, and its usual value."""
-
-USUAL = {annotation: value for annotation, (_, value) in _OPTIONS.items()}
+USUAL = {DEFRAGMENT_AT_START: "0", SKIP_DEFRAGMENTATION: "true", INITIAL_CHECK: "true"}
 
 
 def with_start_options(pod: Json, spec: EffectiveSpec, start: Restart) -> Json:
     """Return the Pod with the options of `start`. Without any, it is unchanged."""
     if not (start.defragment or start.skip_initial_check):
         return pod
-    version, (etcd, *others) = parse_version(spec.version), pod["spec"]["containers"]
-    check, names = corruption_checks(spec)[0], flags_for(_THRESHOLD, version)
-    # A threshold in extraArgs would keep etcd from defragmenting.
-    args = [each for each in etcd["args"] if each != check and each.removeprefix("--").partition("=")[0] not in names]
-    args += [check.replace("=true", "=$(INITIAL_CHECK)", 1), f"--{names[0]}=$(DEFRAGMENT_AT_START)"]
-    env = [
-        {"name": variable, "valueFrom": {"fieldRef": {"fieldPath": f"metadata.annotations['{annotation}']"}}}
-        for annotation, (variable, _) in _OPTIONS.items()
-    ]
+    check, inits, (etcd, *others) = corruption_checks(spec)[0], pod["spec"]["initContainers"], pod["spec"]["containers"]
+    args = [check.replace("=true", "=$(INITIAL_CHECK)", 1) if each == check else each for each in etcd["args"]]
+    etcd = _reading({**etcd, "args": args}, "INITIAL_CHECK", INITIAL_CHECK)
     options = {DEFRAGMENT_AT_START: str(int(start.defragment)), INITIAL_CHECK: "false"}
+    if start.defragment:
+        # Init containers run again after a reboot, and etcd's image has no shell that could skip the command.
+        inits = [*inits, _reading(defragment_container(spec, "--help=$(SKIP)"), "SKIP", SKIP_DEFRAGMENTATION)]
+        options[SKIP_DEFRAGMENTATION] = "false"
     return {
         **pod,
         "metadata": {**pod["metadata"], "annotations": pod["metadata"]["annotations"] | options},
-        "spec": {**pod["spec"], "containers": [{**etcd, "args": args, "env": [*etcd["env"], *env]}, *others]},
+        "spec": {**pod["spec"], "initContainers": inits, "containers": [etcd, *others]},
     }
+
+
+def _reading(container: Json, variable: str, annotation: str) -> Json:
+    source = {"fieldRef": {"fieldPath": f"metadata.annotations['{annotation}']"}}
+    return {**container, "env": [*container["env"], {"name": variable, "valueFrom": source}]}

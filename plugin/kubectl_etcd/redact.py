@@ -8,7 +8,7 @@ from typing import Any
 
 REDACTED = "REDACTED"
 
-_OWN_CONTAINERS = frozenset({"etcd", "etcd-version", "start-check"})
+_OWN_CONTAINERS = frozenset({"etcd", "etcd-version", "start-check", "defragment"})
 _FREE_FORM = frozenset(
     {
         ("env", "value"),

@@ -3,6 +3,15 @@
 from tests.mutants.mutation import mutations
 
 ALL = (
+    *mutations("resources/pod.py", ("only the member's own volume is defragmented", " or start.defragment", "")),
+    *mutations(
+        "plan/rules/pods.py",
+        (
+            "a failed defragmentation releases no deleted claim",
+            "failure or claim_terminating(state, pod.member)",
+            "failure",
+        ),
+    ),
     *mutations(
         "act/dry_runs.py",
         ("a rejected dry run stops no member", "if not fits_instead_of(refusal, old.admitted):", "if not refusal:"),

@@ -1,6 +1,6 @@
 """What the simulated etcd knows beyond its log: the sizes of the database files, damaged values, and alarms."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from tests.simulation.process import Exit
 
@@ -18,16 +18,12 @@ class Database:
     live: int = SMALL
     history: int = 0
     flaw: str = ""
+    can_defragment: bool = True
 
     @property
     def in_use(self):
         """The bytes that aren't free."""
         return self.live + self.history
-
-    def at_start(self, flags):
-        """Return the database after etcd has started on it with these flags."""
-        threshold = next((int(value) for name, value in flags.items() if "bootstrap-defrag" in name), 0)
-        return replace(self, size=self.in_use) if 0 < threshold * 2**20 <= self.size - self.in_use else self
 
 
 def checks_at_start(flags):

@@ -126,7 +126,7 @@ class Etcd:
             return INCONSISTENT
         if self.databases:  # a new member gets the leader's database
             origin = process if used else next(iter(self.leaders), process)
-            self.set_database(process, self.database(origin).at_start(launch.flags))
+            self.set_database(process, self.database(origin))
         if not used:
             data = first_data(process, launch, reached)
             if isinstance(data, Exit):

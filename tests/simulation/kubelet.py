@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
+from etcd_operator.resources.containers import DEFRAGMENT_CONTAINER
 from etcd_operator.resources.flags import DATA_DIR
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.pod import ETCD_CONTAINER, START_CHECK_CONTAINER, START_COMMAND
@@ -78,8 +79,8 @@ class Kubelet:
                 return self._check(pod, sandbox)
             case stage if stage == ETCD_CONTAINER:
                 return self._start(pod, sandbox)
-            case _:
-                return _initialized(pod, sandbox)
+            case stage:
+                return self._defragment(pod, sandbox) if stage == DEFRAGMENT_CONTAINER else _initialized(pod, sandbox)
 
     def injected(self, pod: Json) -> dict[str, ContainerFailure | None]:
         """Return the injected containers that run beside etcd, each with the reason why it doesn't run, if any."""
@@ -171,6 +172,17 @@ class Kubelet:
             return _next(pod, sandbox)
         trouble = back_off(container["name"], pod, code=verdict.code, reason="Error", message=verdict.to_json())
         return replace(sandbox, trouble=trouble.after(sandbox.trouble), running=False, environment=None)
+
+    def _defragment(self, pod, sandbox):
+        container, claim = _container(pod, DEFRAGMENT_CONTAINER), self._claim_uid(pod)
+        environment, database = self._environment(pod, container), self.etcd.databases.get(claim)
+        if database is None or "--help=true" in (_expanded(each, environment) for each in container["args"]):
+            return _next(pod, sandbox)
+        if not database.can_defragment:
+            trouble = back_off(container["name"], pod, code=1, reason="Error", message="Error: no space left on device")
+            return replace(sandbox, trouble=trouble.after(sandbox.trouble), running=False)
+        self.etcd.databases = {**self.etcd.databases, claim: replace(database, size=database.in_use)}
+        return _next(pod, sandbox)
 
     def _start(self, pod: Json, sandbox: Sandbox) -> Sandbox:
         """Start etcd as the container runtime does: through the link on the volume."""

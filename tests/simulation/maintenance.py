@@ -147,6 +147,12 @@ def _scenario(name, end, *script, change=None, settings=None):
     return Scenario(name, end, spec(wanted), script, disturbed_after=len(script))
 
 
+def _serves_and_says_why(world):
+    outcomes.healthy(3)(world)
+    failure = world.record.maintenance.round.failure
+    require(world, "no space left" in failure, f"the round has the failure {failure!r}")
+
+
 _WITHOUT = {"maintenance": None}
 _NIGHT = {"window": {"schedule": "0 2 * * *", "duration": "3h", "timeZone": "Etc/UTC"}}
 _NOON = {"window": {**_NIGHT["window"], "schedule": "0 11 * * *"}}
@@ -156,6 +162,7 @@ _FULL = grows_to(FULL_OF_HISTORY)
 
 _DEFRAGMENTATION = (
     _scenario("members are defragmented", defragmented(), _GROWN),
+    _scenario("the defragmentation fails", _serves_and_says_why, grows_to(replace(FRAGMENTED, can_defragment=False))),
     _scenario("3.5 is defragmented", defragmented(), _GROWN, change={"version": "3.5.37"}),
     # With answers from before the databases grew, the request would find nothing to do. A restart outdates those.
     _scenario(

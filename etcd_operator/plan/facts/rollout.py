@@ -139,7 +139,7 @@ def _waited_long(state: ClusterState, member: str) -> bool:
 def _reason(state: ClusterState, changed: tuple[str, ...]) -> str:
     """Return why the member restarts."""
     if changed == _DEFRAGMENTS:
-        return "etcd defragments when it starts"
+        return "its next Pod defragments the database"
     if state.record.force_snapshots:
         return f"it writes a snapshot before etcd {state.observed.cluster.spec.version}"
     return f"{', '.join(changed)} changed"

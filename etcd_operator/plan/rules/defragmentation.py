@@ -1,7 +1,7 @@
 """Defragments members by restarting them, one at a time, and repairs NOSPACE (docs/adr/0017-maintenance.md).
 
-These rules only choose the next member. rollout.py restarts that member like any other, and its next Pod lets etcd
-defragment before it serves.
+These rules only choose the next member. rollout.py restarts that member like any other, and its next Pod defragments
+before etcd starts.
 """
 
 from __future__ import annotations
@@ -88,7 +88,7 @@ def _next_turn(state: ClusterState, membership: Membership, running: Round) -> P
 
 
 def _during_turn(state: ClusterState, running: Round, turn: Turn) -> Plan | None:
-    membership, pod = state.membership, state.observed.pods.get(turn.member)
+    pod = state.observed.pods.get(turn.member)
     if turn.member not in state.record.voters:
         return _saving(state, replace(running, turn=None), f"{turn.member} was removed")
     if pod is None or pod.meta.deleting:
@@ -98,18 +98,22 @@ def _during_turn(state: ClusterState, running: Round, turn: Turn) -> Plan | None
         return (
             _saving(state, replace(running, turn=None), f"{turn.member} isn't defragmented yet: {why}") if why else None
         )
+    if pod.defragmentation_failure:
+        return _finish(state, replace(running, failure=f"{turn.member}: {pod.defragmentation_failure}"))
     if not turn.started:
         return _saving(state, replace(running, turn=replace(turn, started=True)), f"{turn.member} is defragmenting")
+    return _after_turn(state, running, turn)
+
+
+def _after_turn(state: ClusterState, running: Round, turn: Turn) -> Plan | None:
+    membership = state.membership
     if membership is None or turn.member not in membership.serving:
         return None
-    return _after_turn(state, running, turn, turn.size - membership.statuses[turn.member].db_size)
-
-
-def _after_turn(state: ClusterState, running: Round, turn: Turn, freed: int) -> Plan:
+    freed = turn.size - membership.statuses[turn.member].db_size
     if freed <= 0:
         failure = (
             f"{turn.member} has restarted, but its database file is no smaller. To find out why, run kubectl logs "
-            f"{turn.member}"
+            f"{turn.member} --all-containers"
         )
         return _finish(state, replace(running, failure=failure))
     pending = tuple(name for name in running.pending if name != turn.member)

@@ -203,6 +203,7 @@ def _wrong(state: ClusterState, member: str, pod: Pod) -> str | None:
     return (
         _needs_volume_check(state, pod)
         or _fails_initial_check(state, pod)
+        or _fails_to_defragment(state, pod)
         or _claim_going_away(state, pod)
         or _needs_image_pull(state, pod)
         or _peers_unreachable(state, pod)
@@ -315,6 +316,13 @@ def _fails_initial_check(state: ClusterState, pod: Pod) -> str | None:
     if not is_due or skips or pod.running or claim_terminating(state, pod.member) or node_outage(state, pod.member):
         return None
     return f"{pod.member} starts without etcd's corruption check, and the operator compares the hashes"
+
+
+def _fails_to_defragment(state: ClusterState, pod: Pod) -> str | None:
+    """Return why a Pod is replaced by one that starts on the database as it is."""
+    if not pod.defragmentation_failure or claim_terminating(state, pod.member) or node_outage(state, pod.member):
+        return None
+    return f"{pod.member} starts without a defragmentation: {pod.defragmentation_failure}"
 
 
 def _reset_start_options(state: ClusterState, pod: Pod) -> Iterator[Step]:

@@ -1,16 +1,24 @@
 """What maintenance relies on: sizes after a compaction, hashes under load, and the options of a start."""
 
 import asyncio
+import subprocess
 from contextlib import suppress
 
+from e2e.cluster import binaries
 from etcd_operator.act.maintenance import IncomparableError, compact, compare_hashes
 from etcd_operator.etcd.errors import Refusal
-from etcd_operator.etcd.versions import flags_for
 from etcd_operator.startcheck.database import database_revision
 from tests.integration.etcd_servers import STABLE_LEADER, healthy, refused, until
 
 MI = 2**20
 VALUE = bytes(MI // 2)
+
+
+def _defragment(server, version, *, skip):
+    """Run the command of the init container, and return the size of the database."""
+    etcdutl = binaries.ensure("etcdutl", version=version)
+    subprocess.run([etcdutl, "defrag", f"--data-dir={server.data}", f"--help={skip}"], check=True, timeout=120)
+    return (server.data / "member/snap/db").stat().st_size
 
 
 async def test_a_full_database_has_room_after_a_compaction_and_a_start_that_defragments(client, lab, version):
@@ -29,8 +37,9 @@ async def test_a_full_database_has_room_after_a_compaction_and_a_start_that_defr
         assert (await client.status(member, within=30)).db_size_in_use < 2 * MI
         await asyncio.to_thread(server.close)
         assert database_revision(server.data / "member/snap/db") >= revision
-        threshold = f"--{flags_for('bootstrap-defrag-threshold-megabytes', version)[0]}=1"
-        await asyncio.to_thread(server.start, servers, state="existing", arguments=(*STABLE_LEADER, quota, threshold))
+        assert await asyncio.to_thread(_defragment, server, version, skip="true") > 4 * MI
+        assert await asyncio.to_thread(_defragment, server, version, skip="false") < 2 * MI
+        await asyncio.to_thread(server.start, servers, state="existing", arguments=(*STABLE_LEADER, quota))
         await healthy(client, server)
         assert (await client.status(member, within=30)).db_size < 2 * MI
     await client.disarm_alarms(members[0], only="CORRUPT", within=30)

@@ -7,13 +7,25 @@ import pytest
 
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import BlockReason
+from etcd_operator.observe.container_problem import container_problem
 from etcd_operator.plan.graceful_stop import TRAFFIC_STOP_DELAY
 from etcd_operator.plan.model import Compact, DisarmAlarms
 from etcd_operator.record.maintenance import Maintenance, Round, RoundCause, Turn, maintenance_status, read_maintenance
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import DEFRAGMENT
-from etcd_operator.resources.start_options import DEFRAGMENT_AT_START, INITIAL_CHECK, USUAL
-from tests.builders import NOW, a_backup, a_pod, deleting, having, not_responding, reporting, with_joining, without
+from etcd_operator.resources.start_options import DEFRAGMENT_AT_START, INITIAL_CHECK, SKIP_DEFRAGMENTATION, USUAL
+from tests.builders import (
+    NOW,
+    a_backup,
+    a_claim,
+    a_pod,
+    deleting,
+    having,
+    not_responding,
+    reporting,
+    with_joining,
+    without,
+)
 from tests.unit.plan.decide import block_reasons, created_body, decide, steps_of
 from tests.unit.plan.maintained import (
     AGREED,
@@ -58,7 +70,12 @@ def annotated(observed, value):
 
 def with_options(observed, **changes):
     pod = observed.pods[B]
-    annotations = {**pod.meta.annotations, DEFRAGMENT_AT_START: "1", INITIAL_CHECK: "false"}
+    annotations = {
+        **pod.meta.annotations,
+        DEFRAGMENT_AT_START: "1",
+        SKIP_DEFRAGMENTATION: "false",
+        INITIAL_CHECK: "false",
+    }
     return having(observed, replace(pod, meta=replace(pod.meta, annotations=annotations), **changes))
 
 
@@ -193,6 +210,28 @@ def test_only_the_first_new_pod_defragments(started):
 )
 def test_the_options_are_reset_when_etcd_has_served_or_exited(observed, resets):
     assert [step.patch for step in decide(observed).steps] == [{"metadata": {"annotations": USUAL}}] * resets
+
+
+def test_the_volume_is_checked_before_it_is_defragmented():
+    observed = changed(without(not_responding(in_turn(), B), Kind.POD, B), maintenance=None)
+    body = created_body(decide(recorded(observed, hashes=Maintenance().hashes)), "Pod", B)
+    assert [each["name"] for each in body["spec"]["initContainers"]] == ["start-check", "defragment"]
+
+
+def failing(observed):
+    ended = {"exitCode": 128, "reason": "StartError", "message": "etcdutl: no such file or directory"}
+    problem = container_problem({"name": "defragment", "state": {"terminated": ended}})
+    return with_options(not_responding(observed, B), problem=problem, running=False)
+
+
+def test_a_failure_ends_the_round_and_the_member_starts_without_it():
+    after = round_of(failing(in_turn(pod_uid="old", started=True)))
+    assert (after.finished_at, "no such file" in after.failure) == (NOW, True)
+    assert f"delete Pod {B}" in steps_of(decide(failing(CALM)))
+
+
+def test_a_failed_pod_stays_while_it_keeps_its_claim_alive():
+    assert f"delete Pod {B}" not in steps_of(decide(having(failing(CALM), a_claim(B, deleting=True))))
 
 
 def test_the_status_adds_up_what_was_freed():
