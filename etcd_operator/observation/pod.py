@@ -74,12 +74,13 @@ class Pod:
     are the peer URLs that it asks. `first_start` is whether etcd may start on an empty volume. `pulls_image_first` is
     whether the Pod pulls etcd's image before the start check, and `has_start_check` whether it has one.
 
-    `etcd_has_run` is whether etcd has ever run in it. `etcd_just_exited` is whether it has exited and the kubelet
-    hasn't started its backoff yet. `restarts` counts restarts of etcd. `image` is etcd's image. `edited` is whether
-    someone has changed that image, which Kubernetes reports since 1.33. `pending_since` is since when it is
-    unschedulable, and `traffic_stopped_at` when the Service stopped sending it clients, because the member is about to
-    stop. `admitted` is the Pod's spec with what LimitRanges and webhooks have changed (resources/admitted.py).
-    `attach_message` is Kubernetes' warning about a disk that may still be on its way to the node.
+    `etcd_has_run` is whether etcd, or the defragmentation before it, has ever run in this Pod. `etcd_just_exited` is
+    whether etcd has exited and the kubelet hasn't started its backoff yet. `restarts` counts restarts of etcd. `image`
+    is etcd's image. `edited` is whether someone has changed that image, which Kubernetes reports since 1.33.
+    `pending_since` is since when it is unschedulable, and `traffic_stopped_at` when the Service stopped sending it
+    clients, because the member is about to stop. `admitted` is the Pod's spec with what LimitRanges and webhooks have
+    changed (resources/admitted.py). `attach_message` is Kubernetes' warning about a disk that may still be on its way
+    to the node.
     """
 
     meta: Meta

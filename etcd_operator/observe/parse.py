@@ -18,6 +18,7 @@ from etcd_operator.observe.container_problem import OWN_CONTAINERS, container_pr
 from etcd_operator.record import read_record
 from etcd_operator.record.choices import with_saved_choices
 from etcd_operator.resources.backup import BEFORE_VERSION, SLOT
+from etcd_operator.resources.containers import DEFRAGMENT_CONTAINER
 from etcd_operator.resources.eviction import DRAIN_TAINTS
 from etcd_operator.resources.ownership import CLUSTER_UID, MEMBER, TRAFFIC_STOPPED_AT
 from etcd_operator.resources.pod import (
@@ -229,6 +230,7 @@ def pod(body: Json) -> Pod:
     conditions = _by_type(body)
     etcd = _container(status.get("containerStatuses", ()), ETCD_CONTAINER)
     check = _container(status.get("initContainerStatuses", ()), START_CHECK_CONTAINER)
+    defragment = _container(status.get("initContainerStatuses", ()), DEFRAGMENT_CONTAINER)
     scheduled = conditions.get("PodScheduled", {})
     unready = _unready(status, conditions.get("Ready", {}))
     return Pod(
@@ -248,7 +250,7 @@ def pod(body: Json) -> Pod:
         first_start=_is_first_start(body["spec"]),
         pulls_image_first=bool(_container(body["spec"].get("initContainers", ()), VERSION_CONTAINER)),
         has_start_check=bool(_container(body["spec"].get("initContainers", ()), START_CHECK_CONTAINER)),
-        etcd_has_run=_has_run(etcd),
+        etcd_has_run=_has_run(etcd) or _has_run(defragment),
         etcd_just_exited="terminated" in etcd.get("state", {}),
         restarts=etcd.get("restartCount", 0),
         image=_container(body["spec"].get("containers", ()), ETCD_CONTAINER).get("image", ""),

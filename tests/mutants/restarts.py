@@ -3,6 +3,7 @@
 from tests.mutants.mutation import mutations
 
 ALL = (
+    *mutations("observe/parse.py", ("a Pod that defragments counts as using its data", " or _has_run(defragment)", "")),
     *mutations("resources/pod.py", ("only the member's own volume is defragmented", " or start.defragment", "")),
     *mutations(
         "plan/rules/pods.py",

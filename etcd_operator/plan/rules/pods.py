@@ -328,7 +328,8 @@ def _fails_to_defragment(state: ClusterState, pod: Pod) -> str | None:
 def _reset_start_options(state: ClusterState, pod: Pod) -> Iterator[Step]:
     """Once etcd has served or exited, let it start as usual after a crash."""
     view = state.observed.etcd.views.get(pod.member)
-    if pod.meta.deleting or not ((view is not None and view.healthy) or pod.restarts or pod.etcd_just_exited):
+    has_exited = pod.restarts or pod.etcd_just_exited or pod.defragmentation_failure
+    if pod.meta.deleting or not ((view is not None and view.healthy) or has_exited):
         return
     keeps = {INITIAL_CHECK} if pod.member in state.record.maintenance.hashes.unchecked else set()
     reset = {key: value for key, value in USUAL.items() if pod.meta.annotations.get(key, value) != value}

@@ -7,6 +7,7 @@ import pytest
 
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.conditions import BlockReason
+from etcd_operator.observe import parse
 from etcd_operator.observe.container_problem import container_problem
 from etcd_operator.plan.graceful_stop import TRAFFIC_STOP_DELAY
 from etcd_operator.plan.model import Compact, DisarmAlarms
@@ -24,6 +25,7 @@ from tests.builders import (
     not_responding,
     reporting,
     with_joining,
+    with_record,
     without,
 )
 from tests.unit.plan.decide import block_reasons, created_body, decide, steps_of
@@ -231,7 +233,21 @@ def test_a_failure_ends_the_round_and_the_member_starts_without_it():
 
 
 def test_a_failed_pod_stays_while_it_keeps_its_claim_alive():
-    assert f"delete Pod {B}" not in steps_of(decide(having(failing(CALM), a_claim(B, deleting=True))))
+    plan = decide(having(failing(CALM), a_claim(B, deleting=True)))
+    plan = decide(with_record(having(failing(CALM), a_claim(B, deleting=True)), joining=plan.record.joining))
+    assert {f"delete Pod {B}", f"patch Pod {B}"} & steps_of(plan) == {f"patch Pod {B}"}
+
+
+def test_new_settings_do_not_delete_a_defragmenting_pod_that_keeps_its_claim_alive():
+    observed = without(not_responding(in_turn(), B), Kind.POD, B)
+    body = created_body(decide(observed), "Pod", B)
+    status = {"initContainerStatuses": [{"name": "defragment", "state": {"running": {}}}]}
+    about = {**body["metadata"], "uid": "new", "resourceVersion": "1"}
+    pod = parse.pod({**body, "metadata": about, "status": status})
+    observed = having(not_responding(in_turn(started=True), B), pod, a_claim(B, deleting=True))
+    observed = changed(observed, etcd={"quota": "2Gi"})
+    observed = with_record(observed, joining=decide(observed).record.joining)
+    assert f"delete Pod {B}" not in steps_of(decide(observed))
 
 
 def test_the_status_adds_up_what_was_freed():
