@@ -65,7 +65,7 @@ ALL = (
     *mutations(
         "plan/rules/users.py",
         ("unread users aren't deleted", " or isinstance(users, Unknown) or", " or"),
-        ("users revoked before a move stay revoked", "*inherited, ", ""),
+        ("users revoked before a move stay revoked", "*inherited, ", "*(), "),
     ),
     *mutations(
         "../plugin/kubectl_etcd/commands/move/export.py",

@@ -1890,7 +1890,7 @@ spec:
                       type: array
                       items: {type: string}
                     revoked:
-                      description: The last 100 etcd users that the operator deleted. The operator never recreates them.
+                      description: The last 100 etcd users that the operator deleted, and those from before a move. The operator never recreates them.
                       type: array
                       items: {type: string}
                     otherUsers:

@@ -25,6 +25,9 @@ CHANGES_AT_ONCE = 16
 REVOKED_KEPT = 100
 """How many deleted users an old copy of a Secret can't bring back."""
 
+INHERITED_KEPT = 1000
+"""The same for users that were deleted before a move."""
+
 
 def next_auth_record(observed: Observation) -> AuthRecord:
     """Return what to save about etcd's users before the steps of this reconcile run."""
@@ -48,8 +51,9 @@ def _revoked(observed: Observation, deleted: tuple[str, ...]) -> tuple[str, ...]
     """Include the users that the previous owner of the client CA has revoked: their certificates are valid here too."""
     cluster = observed.cluster
     ca = observed.secrets.get(Identity(cluster.meta.name, cluster.namespace, cluster.meta.uid).client_ca_secret)
-    inherited = ca.meta.annotations.get(REVOKED_USERS, "").split() if ca else ()
-    return tuple(dict.fromkeys((*inherited, *cluster.auth.revoked, *deleted)))[-REVOKED_KEPT:]
+    inherited = ca.meta.annotations.get(REVOKED_USERS, "").split()[-INHERITED_KEPT:] if ca else ()
+    own = [name for name in dict.fromkeys((*cluster.auth.revoked, *deleted)) if name not in inherited]
+    return (*inherited, *own[-REVOKED_KEPT:])
 
 
 def sync_users(state: ClusterState) -> Plan | None:
