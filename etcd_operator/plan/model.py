@@ -29,12 +29,16 @@ REQUEUE_STABLE = 5.0
 
 @dataclass(frozen=True, slots=True)
 class Create:
-    """Create an object. If the name is taken, the step fails: the operator never adopts an object."""
+    """Create an object. If the name is taken, the step fails: the operator never adopts an object.
+
+    Nothing waits for an `optional` object, so its rejection is no blocker.
+    """
 
     kind: Kind
     name: str
     body: Json
     why: str
+    optional: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -338,3 +342,8 @@ class Plan:
 def save(action: Action, message: str, record: ClusterRecord) -> Plan:
     """Return the plan that only saves `record`; the next reconcile follows immediately and acts on it."""
     return Plan(action, message, record, requeue_after=0)
+
+
+def is_optional(step: Step) -> bool:
+    """Return whether the step only saves time."""
+    return isinstance(step, Create) and step.optional

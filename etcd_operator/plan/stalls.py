@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.observation import Unauthorized, Unknown
-from etcd_operator.plan.model import Awaited, Blocker
+from etcd_operator.plan.model import Awaited, Blocker, is_optional
 from etcd_operator.resources import admitted
 from etcd_operator.resources.names import CLIENT_PORT, METRICS_PORT, PEER_PORT
+from etcd_operator.resources.provision_pod import provision_pod_name
 from etcd_operator.resources.proxy import proxies_peers
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ _KUBERNETES_FINALIZERS = frozenset({"kubernetes.io/pvc-protection", "foregroundD
 def with_stall(state: ClusterState, plan: Plan) -> Plan:
     """Return `plan`, blocked if it has waited too long. Alongside another blocker, only if there is more to say."""
     observed = state.observed
-    if plan.steps or plan.record != observed.cluster.record or plan.action in _NO_WAIT:
+    if not all(map(is_optional, plan.steps)) or plan.record != observed.cluster.record or plan.action in _NO_WAIT:
         return plan
     if plan.awaits in {Awaited.USER, Awaited.OTHER_CLUSTERS}:
         return plan
@@ -118,7 +119,7 @@ def _members(observed: Observation) -> Iterator[str]:
     if any(pod.running or pod.start_check_running for pod in pods):
         yield f"check that NetworkPolicies let members use DNS and reach each other at port {PEER_PORT}"
     for name, helper in sorted({**observed.restore_pods, **observed.volume_pods}.items()):
-        if helper.ended is None:
+        if helper.ended is None and name not in map(provision_pod_name, observed.claims):
             yield f"Pod {name} hasn't finished. To see what it is doing, run kubectl logs --all-containers {name}"
 
 

@@ -28,6 +28,7 @@ from etcd_operator.plan.model import (
     LongStep,
     Patch,
     WriteSecret,
+    is_optional,
 )
 from etcd_operator.plan.step_names import ALL_MEMBERS, described, key_of, object_of
 from etcd_operator.resources.kinds import Kind
@@ -143,7 +144,9 @@ class Reconciler(ABC, Generic[Observed]):
         restricted = stale or self._steps.stops_pod
         decision = self.decide(observed, restricted=restricted)
         self._backoff.retain_only({key_of(step) for step in decision.steps})
-        blocked = (*self._backoff.blocks(self.timer()), *self._unanswered(), *decision.blocked)
+        optional = {described(key_of(step)) for step in decision.steps if is_optional(step)}
+        failed = (*self._backoff.blocks(self.timer()), *self._unanswered())
+        blocked = (*(each for each in failed if each.action not in optional), *decision.blocked)
         status = decision.status(blocked)
         saved = await self._save_status(decision, status)
         self.report(observed, status, saved=saved)

@@ -174,9 +174,15 @@ def _has_second_volume(world):
     return claim is not None and claim["status"]["phase"] == "Bound"
 
 
-def _second_node_is_off(world):
+def _second_node(world):
     claim = world.server.get(Kind.CLAIM, NAMESPACE, world.record.in_place.other.joining[0])
-    world.nodes.power_off(claim["metadata"]["annotations"][SELECTED_NODE])
+    return claim["metadata"]["annotations"][SELECTED_NODE]
+
+
+_LOSSES_OF_A_PLACE = {
+    "off": lambda world: world.nodes.power_off(_second_node(world)),
+    "cordoned": lambda world: world.nodes.cordon(_second_node(world)),
+}
 
 
 def _restored_on_three_nodes(world):
@@ -200,15 +206,18 @@ _BACKUPS = (
         *_from_backup(paused=True),
         requests.resume(when=_has_second_volume),
     ),
-    replace(
-        _scenario(
-            "a restore in place loses the node of the second volume",
-            restored(3),
-            *_from_backup(paused=True),
-            Event("that node is off", _has_second_volume, _second_node_is_off),
-            requests.resume(when=NOTICED),
-        ),
-        settle_time=timedelta(minutes=20),
+    *(
+        replace(
+            _scenario(
+                f"the node of a restore's second volume is {how}",
+                outcomes.healthy(3),
+                *_from_backup(paused=True),
+                Event(f"that node is {how}", _has_second_volume, lose),
+                requests.resume(when=NOTICED),
+            ),
+            settle_time=timedelta(minutes=20),
+        )
+        for how, lose in _LOSSES_OF_A_PLACE.items()
     ),
     _scenario(
         "1 member is restored in place from a backup", restored(1), *_from_backup(1), change=_ONE, disturbed=False

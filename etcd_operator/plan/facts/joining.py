@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from typing import TYPE_CHECKING
 
 from etcd_operator.etcd.quorum import may_promote
@@ -9,9 +10,13 @@ from etcd_operator.observation import Cause, Unknown
 from etcd_operator.plan.facts.adoption import may_vote
 from etcd_operator.plan.facts.bootstrap import bootstrap_disabled
 from etcd_operator.plan.facts.placement import has_image
+from etcd_operator.resources.ownership import CREATED_FOR
 
 if TYPE_CHECKING:
     from etcd_operator.plan.state import ClusterState, Membership
+
+PLACE_LOST_AFTER = timedelta(seconds=30)
+"""How long the Pod of a member with an empty volume may be unschedulable before another member takes over."""
 
 
 def promotable(state: ClusterState, membership: Membership) -> str | None:
@@ -73,3 +78,12 @@ def finds_no_place(state: ClusterState, joining: str) -> bool:
     return refused or any(
         problem is not None and problem.cause in {Cause.UNSCHEDULABLE, Cause.STORAGE} for problem in problems
     )
+
+
+def has_lost_its_place(state: ClusterState, joining: str) -> bool:
+    """Return whether a restore has provisioned the member's empty volume where its Pod can no longer run."""
+    pod, claim = state.observed.pods.get(joining), state.observed.claims.get(joining)
+    if pod is None or claim is None or claim.node is None or CREATED_FOR not in claim.meta.annotations:
+        return False
+    is_empty = claim.bound and state.etcd_member(joining) is None and not has_started(state, joining)
+    return is_empty and pod.pending_since is not None and state.observed.at - pod.pending_since >= PLACE_LOST_AFTER

@@ -18,7 +18,7 @@ from etcd_operator.plan.facts.adoption import is_cancelled, wanted_members
 from etcd_operator.plan.facts.corruption import is_expendable
 from etcd_operator.plan.facts.data_state import may_have_data
 from etcd_operator.plan.facts.hashes import is_proven_redundant
-from etcd_operator.plan.facts.joining import has_started
+from etcd_operator.plan.facts.joining import has_lost_its_place, has_started
 from etcd_operator.plan.facts.loss import loss, node_is_back
 from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
@@ -244,7 +244,7 @@ def _should_give_up(state: ClusterState, membership: Membership, record: Cluster
     """
     pod = state.observed.pods.get(joining)
     problem = None if pod is None else pod.problem
-    if waits_for_outdated_claim(state, joining) or _is_lost(state, joining):
+    if waits_for_outdated_claim(state, joining) or _is_lost(state, joining) or has_lost_its_place(state, joining):
         return True
     if joining in membership.learners and blocking_emergency(
         state, Operation.CHANGE_MEMBERS

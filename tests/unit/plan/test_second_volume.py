@@ -21,6 +21,7 @@ from tests.unit.plan.in_place import (
     ran,
     starting,
 )
+from tests.unit.plan.rotating import annotated
 
 POD, ZONE = f"{SECOND}-volume", "topology.kubernetes.io/zone"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -67,8 +68,9 @@ def test_each_term_of_the_users_node_affinity_is_kept():
         downloading(replace(SERVING, nodes={"node-1": a_node()})),
         downloading(with_spec(SERVING, pod={"affinity": {"podAntiAffinity": {REQUIRED: [{"topologyKey": "rack"}]}}})),
         having(downloading(), a_new_claim(SECOND)),
+        having(downloading(), annotated(a_new_claim("orders-zzzzz"), {CREATED_FOR: "cancelled"})),
     ],
-    ids=["the first has no node", "unreadable nodes", "one node", "spread over racks", "bound"],
+    ids=["the first has no node", "unreadable nodes", "one node", "spread over racks", "bound", "an earlier attempt"],
 )
 def test_nothing_is_created(observed):
     assert [step for step in steps_of(decide(observed)) if SECOND in step] == []
