@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 import secrets
 import signal
 import time
@@ -18,6 +19,7 @@ from e2e.support.apiserver import ApiServer, Json, RefusedError
 from e2e.support.operator_process import OperatorProcess, eventually, operator
 from etcd_operator.plan.model import REQUEUE_STABLE
 from etcd_operator.runtime.lease import LAST_KNOWN_REVISIONS
+from etcd_operator.status.last_known import DELETED_KEPT
 from tests.integration.apiserver_proxy import proxied
 
 if TYPE_CHECKING:
@@ -280,18 +282,20 @@ def test_the_other_replica_takes_over_when_the_leader_is_killed(place: OwnNamesp
 def test_the_lease_keeps_the_highest_revision_of_each_cluster_for_the_next_leader(
     place: OwnNamespace,
 ) -> None:
-    entry = f'"{place.create()["metadata"]["uid"]}":[300,"orders-bbbbb",1764331200]'
-    place.make_lease({LAST_KNOWN_REVISIONS: f'{{{entry},"uid-of-one-that-is-gone":[7,"gone-bbbbb",1764331200]}}'})
+    uid = place.create()["metadata"]["uid"]
+    deleted = {f"gone-{number}": [7, "gone-bbbbb", 1764331300 + number] for number in range(DELETED_KEPT)}
+    kept = {uid: [300, "orders-bbbbb", 1764331200], **deleted}
+    place.make_lease({LAST_KNOWN_REVISIONS: json.dumps({**kept, "long-gone": [7, "gone-bbbbb", 1764331250]})})
     with place.operator() as first:
-        eventually(lambda: place.left() == f"{{{entry}}}", what="the entry of the deleted cluster is removed")
+        eventually(lambda: json.loads(place.left()) == kept, what="the oldest of the deleted clusters is removed")
         with place.operator() as second:
             first.process.kill()
             eventually(lambda: second.metric(LEADING) == 1, what="the other leads")
-            assert place.left() == f"{{{entry}}}"
+            assert json.loads(place.left()) == kept
             place.server.request("DELETE", place.cluster())
             second.terminate()
         with place.operator():
-            eventually(lambda: place.left() == "{}", what="no entry is left")
+            eventually(lambda: json.loads(place.left()) == deleted, what="its entry is now the oldest, and is removed")
 
 
 def test_an_invalid_annotation_of_the_lease_is_replaced(place: OwnNamespace) -> None:
