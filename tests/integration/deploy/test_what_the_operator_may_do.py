@@ -48,6 +48,7 @@ NEEDED = [
     ("list", "events", "shop"),
     ("create", "events.k8s.io/events", "shop"),
     *((verb, "nodes", "") for verb in ("get", "list", "watch")),
+    ("get", "persistentvolumes", ""),
     ("create", "leases", NAMESPACE),
     *((verb, "leases/=etcd-operator", NAMESPACE) for verb in ("get", "patch")),
 ]
@@ -61,9 +62,10 @@ NEVER = [
     ("create", "pods/eviction", "shop"),
     *((verb, "leases", "shop") for verb in ("get", "create", "patch")),
     *((verb, "leases/=kube-scheduler", NAMESPACE) for verb in ("get", "patch")),
-    *((verb, kind, "") for kind in ("namespaces", "persistentvolumes", "clusterroles") for verb in (
+    *((verb, kind, "") for kind in ("namespaces", "clusterroles") for verb in (
         "get", "list", "create", "patch", "delete",
     )),
+    *((verb, "persistentvolumes", "") for verb in ("list", "create", "patch", "delete")),
     *((verb, "nodes", "") for verb in ("create", "patch", "delete")),
     *((verb, "customresourcedefinitions", "") for verb in ("list", "patch", "delete")),
 ]  # fmt: skip
