@@ -117,13 +117,14 @@ def seal(name: str, **flags: Any) -> None:
     if flags["output"] and flags["undo"]:
         raise click.UsageError("--undo prints no document, so remove -o")
     side, source = _source(name, flags["timeout"])
+    from kubectl_etcd.cluster import moves
     from kubectl_etcd.commands.move import seal as sealing
-    from kubectl_etcd.commands.move import state, undo
+    from kubectl_etcd.commands.move import undo
 
     if not flags["undo"]:
         sealing.seal(side, source, flags["output"] or "yaml", yes=flags["yes"])
         return
-    if not unchecked and (note := state.note_of(source)):
+    if not unchecked and (note := moves.note_of(source)):
         context, namespace = context or note.context, namespace or note.namespace
     if namespace and not context:
         raise click.UsageError("--to-namespace needs --to-context")

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.revert import is_open
 from etcd_operator.resources.names import Identity
-from kubectl_etcd.cluster import clusters, streams
+from kubectl_etcd.cluster import clusters, moves, streams
 from kubectl_etcd.cluster.clusters import name_of
 from kubectl_etcd.commands import restore
-from kubectl_etcd.commands.move import manifests, state
+from kubectl_etcd.commands.move import manifests
 from kubectl_etcd.errors import ApiError, PluginError, nearest
 from kubectl_etcd.kube.client import attempt
 
@@ -22,11 +22,11 @@ if TYPE_CHECKING:
 def can_seal(side: Side, cluster: Json) -> None:
     """Check the source. The operator checks more, and aborts the seal if it isn't safe."""
     restore.check_none_runs(side.kube, cluster)
-    if state.is_sealed(cluster):
+    if moves.is_sealed(cluster):
         return
     side.require_operator()
     _is_managed(side, cluster)
-    if state.active_seal(cluster):
+    if moves.active_seal(cluster):
         return
     if "continuous" not in cluster["spec"].get("backup", {}):
         raise PluginError(
@@ -35,7 +35,7 @@ def can_seal(side: Side, cluster: Json) -> None:
         )
     _is_steady(side, cluster)
     with side.current_crds():
-        side.kube.patch("etcdclusters", cluster, {"spec": {"seal": state.next_request(cluster)}}, dry_run=True)
+        side.kube.patch("etcdclusters", cluster, {"spec": {"seal": moves.next_request(cluster)}}, dry_run=True)
 
 
 def _is_steady(side: Side, cluster: Json) -> None:
@@ -60,13 +60,13 @@ def _is_managed(side: Side, cluster: Json) -> None:
 def predecessor(to: Side, source: Json) -> Json | None:
     """Return the sealed predecessor that has the name at the destination; None if the name is free or reserved."""
     found = to.find()
-    if found is None or state.is_reserved(found, source):
+    if found is None or moves.is_reserved(found, source):
         _has_no_remains(to)
         return None
     if found["metadata"]["uid"] == source["metadata"]["uid"]:
         raise PluginError(f"{to.name} is already there. Check --to-context and --to-namespace")
-    if not state.is_predecessor(found, source):
-        what = "is sealed, but this cluster doesn't come from that seal" if state.is_sealed(found) else "isn't sealed"
+    if not moves.is_predecessor(found, source):
+        what = "is sealed, but this cluster doesn't come from that seal" if moves.is_sealed(found) else "isn't sealed"
         raise PluginError(
             f"the name is taken: EtcdCluster {to.name} at {to.title} {what}. A move replaces only the sealed "
             "predecessor. Choose another --to-namespace, or delete that cluster and its claims"
@@ -94,7 +94,7 @@ def _has_no_remains(to: Side) -> None:
 
 def completed(to: Side, source: Json, options: Options) -> Options:
     """Return the options with their defaults, once the destination has the store and the key."""
-    name = options.store or source["spec"].get("backup", {}).get("storeName") or state.seal_of(source)["storeName"]
+    name = options.store or source["spec"].get("backup", {}).get("storeName") or moves.seal_of(source)["storeName"]
     if (store := to.find("etcdbackupstores", name)) is None:
         raise PluginError(
             f'there is no EtcdBackupStore "{name}" in namespace {to.namespace} at {to.title}. Create one for the '
@@ -117,12 +117,12 @@ def accepted_spec(to: Side, source: Json, sealed: Json | None, options: Options)
         raise PluginError(f"{to.name} at {to.title} keeps its own spec. Change it with kubectl instead of --patch")
     with to.current_crds():
         if sealed is None:
-            body = manifests.successor(to, source, options, [], state.UNREACHABLE)
+            body = manifests.successor(to, source, options, [], moves.UNREACHABLE)
             body["metadata"]["name"] = manifests.suffixed(to.name, "-dry-run")  # its own name may be reserved
             spec = to.kube.create("etcdclusters", body, dry_run=True)["spec"]
         else:
             spec = sealed["spec"]
-            body = manifests.failback(to, source, sealed, options, state.UNREACHABLE)
+            body = manifests.failback(to, source, sealed, options, moves.UNREACHABLE)
             to.kube.create("etcdrestores", body, dry_run=True)
     if not spec["replicas"]:
         raise PluginError(f"{to.name} would have 0 replicas at {to.title}. Set replicas with --patch")

@@ -6,9 +6,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Self
 
 from kubectl_etcd import interruption
+from kubectl_etcd.cluster import moves
 from kubectl_etcd.cluster.clusters import name_of
 from kubectl_etcd.commands import restore
-from kubectl_etcd.commands.move import checks, credentials, manifests, seal, state, trial
+from kubectl_etcd.commands.move import checks, credentials, manifests, seal, trial
 from kubectl_etcd.errors import PluginError
 from kubectl_etcd.terminal import BOLD, GOOD, Styled, document, say, table, warn
 from kubectl_etcd.units import span
@@ -36,7 +37,7 @@ class Move:
     @classmethod
     def checked(cls, side: Side, source: Json, to: Side, options: Options) -> Self:
         """Read both sides. Raises PluginError if the cluster can't move."""
-        if note := state.note_of(source):
+        if note := moves.note_of(source):
             raise PluginError(f"{side.name} is already moving, or has moved, to the context {note.context}")
         checks.can_seal(side, source)
         sealed = checks.predecessor(to, source)
@@ -52,11 +53,11 @@ class Move:
             objects = [manifests.trial(to, source, self.spec, self.options)]
         elif step == "seal":
             objects = [manifests.sealing(self.side, source)]
-        elif not state.is_sealed(source):
+        elif not moves.is_sealed(source):
             raise PluginError(f"the revision isn't known until {to.name} is sealed. Apply --manifest=seal first")
         else:
             objects = [manifests.user(to, each) for each, _ in self.access.users]
-            objects.append(self._restoring(state.seal_of(source)["revision"]))
+            objects.append(self._restoring(moves.seal_of(source)["revision"]))
             for user in self.access.revoked:
                 warn(f"delete EtcdUser {name_of(user)} at {to.title} first. The source doesn't have it")
         for each in objects:
@@ -85,7 +86,7 @@ class Move:
         return now
 
     def _summary(self) -> object:
-        return self.spec, state.coming_seal(self.source), list(map(name_of, self.access.revoked))
+        return self.spec, moves.coming_seal(self.source), list(map(name_of, self.access.revoked))
 
     def _warn_of_other_cas(self) -> None:
         for name in self.access.differing:
@@ -118,27 +119,27 @@ class Move:
         )
         table([row for row in rows if row[1]], indent="  ", err=True)
         self._warn_of_other_cas()
-        if state.is_sealed(self.source):
+        if moves.is_sealed(self.source):
             warn(f"{side.name} is already sealed. Make sure that it hasn't been restored anywhere else")
 
-    def prepare(self) -> state.Note:
+    def prepare(self) -> moves.Note:
         """Do all that is possible while the source serves, and return the destination."""
         to, lineage = self.to, manifests.lineage(self.source)
         if self.sealed is not None:
             found = to.kube.patch("etcdclusters", self.sealed, {"metadata": {"annotations": lineage}})
         else:
-            if (earlier := to.find()) is not None and state.is_reserved(earlier, self.source):
+            if (earlier := to.find()) is not None and moves.is_reserved(earlier, self.source):
                 to.kube.delete("etcdclusters", earlier, unchanged=True)
-            found = to.kube.create("etcdclusters", self._restoring(state.UNREACHABLE))
+            found = to.kube.create("etcdclusters", self._restoring(moves.UNREACHABLE))
         self.access.copy()
-        return state.Note(state.coming_seal(self.source), to.context, to.namespace, found["metadata"]["uid"])
+        return moves.Note(moves.coming_seal(self.source), to.context, to.namespace, found["metadata"]["uid"])
 
 
 def move(side: Side, source: Json, to: Side, options: Options, *, only_check: bool, yes: bool) -> None:
     """Move the cluster, or continue to. Raises PluginError with the state in which that leaves the source."""
-    note = state.note_of(source)
+    note = moves.note_of(source)
     if note is None or only_check:
-        left = "The source stays as it is." if state.active_seal(source) else "The source wasn't sealed or changed."
+        left = "The source stays as it is." if moves.active_seal(source) else "The source wasn't sealed or changed."
         interruption.advise(f"{left} Run the command again to start over, which also removes a leftover trial.")
         try:
             planned = Move.checked(side, source, to, options)
@@ -163,7 +164,7 @@ def move(side: Side, source: Json, to: Side, options: Options, *, only_check: bo
     _report(source, to, moved)
 
 
-def _destination(to: Side, note: state.Note) -> Json:
+def _destination(to: Side, note: moves.Note) -> Json:
     """Return the one EtcdCluster that may restore this seal."""
     found = to.find()
     if note.stopped:
@@ -176,16 +177,16 @@ def _destination(to: Side, note: state.Note) -> Json:
     return found
 
 
-def _start(side: Side, source: Json, to: Side, options: Options, note: state.Note) -> None:
+def _start(side: Side, source: Json, to: Side, options: Options, note: moves.Note) -> None:
     """Start the restore unless it has started. The credentials may have changed until the seal."""
-    found, revision = _destination(to, note), state.seal_of(source)["revision"]
-    if state.is_reserved(found, source):
+    found, revision = _destination(to, note), moves.seal_of(source)["revision"]
+    if moves.is_reserved(found, source):
         access = _copy_again(side, source, to)
-        target = {"path": state.seal_of(source)["path"], "revision": revision}
+        target = {"path": moves.seal_of(source)["path"], "revision": revision}
         bootstrap = {"restore": {"target": target}, "takeOver": access.offered}
         _require_sealed(side, note)
         to.kube.patch("etcdclusters", found, {"spec": {"paused": False, "bootstrap": bootstrap}})
-    elif state.is_predecessor(found, source) and _needs_failback(to, source):
+    elif moves.is_predecessor(found, source) and _needs_failback(to, source):
         body = manifests.failback(to, source, found, checks.completed(to, source, options), revision)
         _copy_again(side, source, to)
         created = to.kube.create("etcdrestores", body)
@@ -218,8 +219,8 @@ def _needs_failback(to: Side, source: Json) -> bool:
     return request is None
 
 
-def _require_sealed(side: Side, note: state.Note) -> None:
-    if not state.is_sealed(source := side.cluster()) or state.note_of(source) != note:
+def _require_sealed(side: Side, note: moves.Note) -> None:
+    if not moves.is_sealed(source := side.cluster()) or moves.note_of(source) != note:
         raise seal.NotSealedError("the seal is being undone, so the destination wasn't started")
 
 
@@ -228,19 +229,19 @@ def _failback(to: Side, source: Json) -> Json | None:
 
 
 def _has_arrived(to: Side, found: Json, source: Json) -> bool:
-    if state.is_predecessor(found, source):
+    if moves.is_predecessor(found, source):
         if (request := _failback(to, source)) is None:
             raise PluginError(f"the EtcdRestore at {to.title} was deleted")
         restore.progress(request)  # raises if it was rejected
         return False
-    if state.is_sealed(found):
+    if moves.is_sealed(found):
         raise seal.NotSealedError(f"{to.name} has moved to {to.title}, and was sealed there. Move it from there")
-    return state.is_available(found) and "inPlace" not in found["status"]
+    return moves.is_available(found) and "inPlace" not in found["status"]
 
 
 def _report(source: Json, to: Side, moved: Json) -> None:
-    revision, restored = state.seal_of(source)["revision"], moved["status"].get("restore", {})
-    if not state.has_data_of(moved, source):
+    revision, restored = moves.seal_of(source)["revision"], moved["status"].get("restore", {})
+    if not moves.has_data_of(moved, source):
         raise PluginError(
             f"{to.name} serves at {to.title}, but its last restore has revision {restored.get('revision', 'none')} of "
             f"{restored.get('path', 'no backup')}, and the seal has revision {revision}. Keep the source's volumes, "

@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.resources.merge_patch import merge_patch
 from etcd_operator.resources.ownership import ROTATE, TAKE_OVER
+from kubectl_etcd.cluster import moves
 from kubectl_etcd.cluster.clusters import label, name_of
-from kubectl_etcd.commands.move import export, manifests, state
+from kubectl_etcd.commands.move import export, manifests
 from kubectl_etcd.errors import PluginError
 
 if TYPE_CHECKING:
@@ -41,10 +42,10 @@ class Credentials:
         for user in self.revoked:
             kube.delete("etcdusers", user)
         for user, found in self.users:
-            rotated = state.annotation(user, ROTATE)
+            rotated = moves.annotation(user, ROTATE)
             if found is None:
                 kube.create("etcdusers", manifests.user(self.to, user))
-            elif (spec := merge_patch(found["spec"], user["spec"])) or state.annotation(found, ROTATE) != rotated:
+            elif (spec := merge_patch(found["spec"], user["spec"])) or moves.annotation(found, ROTATE) != rotated:
                 kube.patch("etcdusers", found, {"metadata": {"annotations": {ROTATE: rotated or None}}, "spec": spec})
         self.copy_secrets()
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from etcd_operator.api import API_VERSION
 from etcd_operator.api.certificates import RETIRE_CA, ROTATE_CA
 from etcd_operator.resources.ownership import MOVED_FROM, ROTATE, TRACKING_KEYS, TRIAL_OF
+from kubectl_etcd.cluster import moves
 from kubectl_etcd.cluster.clusters import name_of
-from kubectl_etcd.commands.move import state
 
 if TYPE_CHECKING:
     from kubectl_etcd.commands.move.side import Side
@@ -38,13 +38,13 @@ def backup(source: Json, options: Options, revision: int | None) -> Json:
     """Return what a restore of the source's stream needs. Without a `revision`, it restores the latest write."""
     end = {"latest": True} if revision is None else {"revision": revision}
     key = {"identitySecretName": options.identity_secret} if options.identity_secret else {}
-    path = state.seal_of(source)["path"] if state.is_sealed(source) else state.folder_of(source)
+    path = moves.seal_of(source)["path"] if moves.is_sealed(source) else moves.folder_of(source)
     return {"target": {"storeName": options.store, "path": path, **end}, **key}
 
 
 def lineage(source: Json) -> Json:
     """Return the annotation by which a later move recognizes the sealed predecessors."""
-    return {MOVED_FROM: " ".join([*state.ancestors(source), state.coming_seal(source)][-_ANCESTORS_KEPT:])}
+    return {MOVED_FROM: " ".join([*moves.ancestors(source), moves.coming_seal(source)][-_ANCESTORS_KEPT:])}
 
 
 def successor(to: Side, source: Json, options: Options, offered: list[str], revision: int) -> Json:
@@ -53,14 +53,14 @@ def successor(to: Side, source: Json, options: Options, offered: list[str], revi
     if spec["tls"]["peer"] == "Adopted":
         spec = merged(spec, {"tls": {"peer": "Mutual"}})
     bootstrap = {"restore": backup(source, options, revision), "takeOver": offered}
-    spec = merged(merged(spec, options.patch or {}), {"bootstrap": bootstrap, "paused": revision == state.UNREACHABLE})
+    spec = merged(merged(spec, options.patch or {}), {"bootstrap": bootstrap, "paused": revision == moves.UNREACHABLE})
     about = merged(_copied(to, source, ROTATE_CA, RETIRE_CA), {"annotations": lineage(source)})
     return _object("EtcdCluster", about, spec)
 
 
 def failback(to: Side, source: Json, predecessor: Json, options: Options, revision: int) -> Json:
     """Return the EtcdRestore that replaces the sealed predecessor's data."""
-    seal = state.seal_of(predecessor)
+    seal = moves.seal_of(predecessor)
     spec = {"clusterName": to.name, "clusterID": seal["clusterID"], "replacesSeal": seal["id"]}
     about = {"name": failback_name(to, source), "namespace": to.namespace}
     return _object("EtcdRestore", about, spec | {"backup": backup(source, options, revision)})
@@ -68,13 +68,13 @@ def failback(to: Side, source: Json, predecessor: Json, options: Options, revisi
 
 def failback_name(to: Side, source: Json) -> str:
     """Return the name of that EtcdRestore. Each seal has its own."""
-    return suffixed(to.name, f"-{state.coming_seal(source)}")
+    return suffixed(to.name, f"-{moves.coming_seal(source)}")
 
 
 def trial(to: Side, source: Json, spec: Json, options: Options) -> Json:
     """Return a cluster with the members and volumes of `spec`. It has CAs of its own, so no client can connect."""
     kept = merged(spec, dict.fromkeys(("seal", "bootstrap", "backup", "auth", "tls", "service", "maintenance")))
-    restore = backup(source, options, state.seal_of(source)["revision"] if state.is_sealed(source) else None)
+    restore = backup(source, options, moves.seal_of(source)["revision"] if moves.is_sealed(source) else None)
     restore["storageClassName"] = spec.get("bootstrap", {}).get("restore", {}).get("storageClassName")
     changes = {"paused": False, "storage": {"whenDeleted": "Delete"}, "bootstrap": {"restore": restore}}
     about = {"name": suffixed(to.name, "-trial"), "namespace": to.namespace, "labels": {TRIAL_OF: to.name}}
@@ -83,7 +83,7 @@ def trial(to: Side, source: Json, spec: Json, options: Options) -> Json:
 
 def sealing(side: Side, source: Json) -> Json:
     """Return the source's EtcdCluster with the request for its seal."""
-    request = {} if state.active_seal(source) else {"seal": state.next_request(source)}
+    request = {} if moves.active_seal(source) else {"seal": moves.next_request(source)}
     return _object("EtcdCluster", _copied(side, source, ROTATE_CA, RETIRE_CA, MOVED_FROM), source["spec"] | request)
 
 
@@ -100,7 +100,7 @@ def suffixed(name: str, suffix: str) -> str:
 def _copied(to: Side, body: Json, *annotations: str) -> Json:
     """Other annotations may hold anything, and a deployment tool would delete a copy that has its tracking label."""
     labels = {key: value for key, value in body["metadata"].get("labels", {}).items() if key not in TRACKING_KEYS}
-    kept = {key: value for key in annotations if (value := state.annotation(body, key))}
+    kept = {key: value for key in annotations if (value := moves.annotation(body, key))}
     about = {"name": name_of(body), "namespace": to.namespace, "labels": labels, "annotations": kept}
     return {key: value for key, value in about.items() if value}
 

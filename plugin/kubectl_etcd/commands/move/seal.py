@@ -6,8 +6,9 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from kubectl_etcd import interruption
+from kubectl_etcd.cluster import moves
 from kubectl_etcd.commands import restore
-from kubectl_etcd.commands.move import checks, state
+from kubectl_etcd.commands.move import checks
 from kubectl_etcd.errors import PluginError
 from kubectl_etcd.follow import Progress
 from kubectl_etcd.terminal import BOLD, GOOD, Styled, document, say
@@ -26,14 +27,14 @@ class NotSealedError(PluginError):
 def seal(side: Side, cluster: Json, output: str, *, yes: bool) -> None:
     """Seal the cluster, and print the target from which it can be restored."""
     checks.can_seal(side, cluster)
-    if not state.active_seal(cluster):
+    if not moves.active_seal(cluster):
         where = (" in the context ", Styled(side.context, BOLD)) if side.context else ()
         say("Seal ", Styled(f"{side.namespace}/{side.name}", BOLD), *where, err=True)
         say("  Its members stop. Clients can't connect until you restore it elsewhere, or undo the seal.", err=True)
         if not yes:
             restore.confirm(side.name)
     with undo_advice(side):
-        found = state.seal_of(sealed(side, state.coming_seal(cluster), state.note_of(cluster)))
+        found = moves.seal_of(sealed(side, moves.coming_seal(cluster), moves.note_of(cluster)))
     say(Styled("Sealed.", GOOD), " This target has every acknowledged write:", err=True)
     document({"target": {key: found[key] for key in ("storeName", "path", "revision")}}, output)
 
@@ -54,28 +55,28 @@ def undo_advice(side: Side) -> Iterator[None]:
         raise PluginError("\n".join((str(error), *advice))) from None
 
 
-def _request(side: Side, seal_id: str, note: state.Note | None) -> Progress:
+def _request(side: Side, seal_id: str, note: moves.Note | None) -> Progress:
     """One patch starts the seal and names its destination, so that two moves can't both get it."""
     cluster = side.cluster()
-    saved, has_started = state.note_of(cluster), state.seal_of(cluster).get("id") == seal_id
-    if saved not in {None, note} or not (has_started or state.coming_seal(cluster) == seal_id):
+    saved, has_started = moves.note_of(cluster), moves.seal_of(cluster).get("id") == seal_id
+    if saved not in {None, note} or not (has_started or moves.coming_seal(cluster) == seal_id):
         raise NotSealedError(f"someone else has moved, sealed or restored {side.name} in the meantime")
-    spec = {} if has_started or state.active_seal(cluster) else {"seal": state.next_request(cluster)}
+    spec = {} if has_started or moves.active_seal(cluster) else {"seal": moves.next_request(cluster)}
     if spec or saved != note:
-        about = state.unchanged(cluster) | ({"annotations": note.annotation()} if note else {})
+        about = moves.unchanged(cluster) | ({"annotations": note.annotation()} if note else {})
         side.kube.patch("etcdclusters", cluster, {"metadata": about, "spec": spec})
     return Progress(1, "Seal", f"Seal: requested {seal_id}")
 
 
-def sealed(side: Side, seal_id: str, note: state.Note | None) -> Json:
+def sealed(side: Side, seal_id: str, note: moves.Note | None) -> Json:
     """Request the seal unless that is done, and return the sealed cluster. Raises NotSealedError if it serves."""
 
     def is_done(cluster: Json) -> bool:
-        found = state.seal_of(cluster)
+        found = moves.seal_of(cluster)
         if found.get("id") == seal_id:
-            return state.is_sealed(cluster) or found["phase"] in state.ENDED
+            return moves.is_sealed(cluster) or found["phase"] in moves.ENDED
         cluster_id, _, attempt = seal_id.partition("-")
-        if found.get("clusterID") == cluster_id and found["attempt"] > int(attempt) and found["phase"] in state.ENDED:
+        if found.get("clusterID") == cluster_id and found["attempt"] > int(attempt) and found["phase"] in moves.ENDED:
             return True  # an attempt that was requested meanwhile has ended with this one
         if cluster["status"].get("plan", {}).get("action") != "Stable":
             return False
@@ -85,14 +86,14 @@ def sealed(side: Side, seal_id: str, note: state.Note | None) -> Json:
         )
 
     side.wait(lambda: _request(side, seal_id, note))
-    if not state.is_sealed(cluster := side.cluster()) or state.active_seal(cluster) != seal_id:
+    if not moves.is_sealed(cluster := side.cluster()) or moves.active_seal(cluster) != seal_id:
         cluster = side.until("Seal", is_done)
-    if state.is_sealed(cluster):
+    if moves.is_sealed(cluster):
         return cluster
-    found = state.seal_of(cluster)
+    found = moves.seal_of(cluster)
     why = f"the seal was {found['phase'].lower()}: {found.get('message', '')}".removesuffix(": ")
     try:
-        side.until("Resume", state.is_available)
+        side.until("Resume", moves.is_available)
     except PluginError as error:
         raise NotSealedError(f"{why}\n{error}") from None
     raise NotSealedError(f"{why}\n{side.name} serves at {side.title}. To try again, run this command again.")
@@ -100,4 +101,4 @@ def sealed(side: Side, seal_id: str, note: state.Note | None) -> Json:
 
 def withdraw(side: Side, cluster: Json) -> None:
     """Remove a request that the operator hasn't started. Raises ApiError if the cluster has changed."""
-    side.kube.patch("etcdclusters", cluster, {"metadata": state.unchanged(cluster), "spec": {"seal": None}})
+    side.kube.patch("etcdclusters", cluster, {"metadata": moves.unchanged(cluster), "spec": {"seal": None}})

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.resources.names import Identity
 from etcd_operator.resources.ownership import TRIAL_OF
+from kubectl_etcd.cluster import moves
 from kubectl_etcd.cluster.clusters import label, name_of
-from kubectl_etcd.commands.move import state
 from kubectl_etcd.commands.move.manifests import merged
 from kubectl_etcd.errors import PluginError
 
@@ -67,9 +67,9 @@ def _restore(side: Side, trial: Json) -> Result:
     side.until("Checking the operator", lambda cluster: _waits_for_secret(side, cluster), fatal=_FATAL)
     began = time.monotonic()
     side.kube.patch("etcdclusters", trial, {"spec": {"bootstrap": {"takeOver": None}}})
-    restored = side.until("Trial restore", state.is_available, fatal=_FATAL)["status"]["restore"]
+    restored = side.until("Trial restore", moves.is_available, fatal=_FATAL)["status"]["restore"]
     result = Result(time.monotonic() - began, restored["revision"])
-    if "latest" in state.target_of(trial) and not restored.get("target", {}).get("stillArriving"):
+    if "latest" in moves.target_of(trial) and not restored.get("target", {}).get("stillArriving"):
         raise PluginError(
             f"the change stream in the store at {side.title} ends at revision {result.revision}, and no new writes "
             "arrive there. If its bucket is a replica, check the replication"

@@ -12,9 +12,10 @@ from etcd_operator.api.restore import FINAL_PHASES
 from etcd_operator.api.seal import SealPhase
 from etcd_operator.resources.ownership import CLUSTER_ID, CLUSTER_UID, SERVING, UNDO_SEAL
 from kubectl_etcd import interruption
+from kubectl_etcd.cluster import moves
 from kubectl_etcd.cluster.clusters import label, name_of
 from kubectl_etcd.commands import restore
-from kubectl_etcd.commands.move import seal, state
+from kubectl_etcd.commands.move import seal
 from kubectl_etcd.errors import PluginError
 from kubectl_etcd.follow import Progress
 from kubectl_etcd.terminal import GOOD, Styled, say, warn
@@ -29,10 +30,10 @@ _STOP = "Stop the destination"
 
 def undo(side: Side, source: Json, to: Side | None, *, unchecked: bool, yes: bool) -> None:
     """Undo the seal. `to` is the destination, if it is known."""
-    seal_id = state.active_seal(source)
-    if not seal_id and not state.seal_of(source):
+    seal_id = moves.active_seal(source)
+    if not seal_id and not moves.seal_of(source):
         raise PluginError(f"{side.name} has no seal to undo")
-    if seal_id and state.annotation(source, UNDO_SEAL) != seal_id:
+    if seal_id and moves.annotation(source, UNDO_SEAL) != seal_id:
         restore.check_none_runs(side.kube, source)
         if to is None and not unchecked:
             _require_unpublished(source)
@@ -48,19 +49,19 @@ def undo(side: Side, source: Json, to: Side | None, *, unchecked: bool, yes: boo
         if to is not None:
             _stop(side, source, to, found)
         side.wait(lambda: _request(side, seal_id, is_free=unchecked or to is not None))
-    side.until("Resume", lambda cluster: not state.active_seal(cluster) and state.is_available(cluster))
+    side.until("Resume", lambda cluster: not moves.active_seal(cluster) and moves.is_available(cluster))
     say(Styled("Undone.", GOOD), f" {side.name} serves again.")
 
 
 def _require_unpublished(source: Json) -> None:
     """A sealed cluster that loses its status goes back to Stopping."""
-    if state.seal_of(source).get("phase") in {SealPhase.STOPPING, SealPhase.SEALED}:
+    if moves.seal_of(source).get("phase") in {SealPhase.STOPPING, SealPhase.SEALED}:
         raise PluginError(f"the seal may have been restored. Name the destination with --to-context. {_UNCHECKED}")
 
 
 def _destination(source: Json, to: Side) -> Json | None:
     """Return the EtcdCluster to stop; None if this command has deleted it."""
-    note = state.note_of(source)
+    note = moves.note_of(source)
     try:
         found = to.find()
     except PluginError as error:
@@ -85,7 +86,7 @@ def _destination(source: Json, to: Side) -> Json | None:
 def _is_failback(found: Json, source: Json) -> bool:
     """While the restored members start, the seal is in the record of the restore."""
     run = found.get("status", {}).get("inPlace", {})
-    return state.is_predecessor(found | {"status": run} if "seal" in run else found, source)
+    return moves.is_predecessor(found | {"status": run} if "seal" in run else found, source)
 
 
 def _require_unused(to: Side, found: Json, source: Json) -> None:
@@ -93,7 +94,7 @@ def _require_unused(to: Side, found: Json, source: Json) -> None:
     has_data = any(label(each, CLUSTER_ID) for each in to.labelled("persistentvolumeclaims"))
     if "clusterID" in found.get("status", {}) or has_data or any(label(each, SERVING) for each in to.labelled("pods")):
         raise _has_served(to)
-    if not state.restores(found, source):
+    if not moves.restores(found, source):
         raise PluginError(f"{to.name} at {to.title} doesn't restore this cluster. Check --to-context. {_UNCHECKED}")
 
 
@@ -107,7 +108,7 @@ def _has_served(to: Side) -> PluginError:
 
 def _stop(side: Side, source: Json, to: Side, found: Json | None) -> None:
     if found is not None:
-        note = state.Note(state.active_seal(source), to.context, to.namespace, found["metadata"]["uid"], stopped=True)
+        note = moves.Note(moves.active_seal(source), to.context, to.namespace, found["metadata"]["uid"], stopped=True)
         if _is_failback(found, source):
             _cancel_failback(side, source, to, note)
             return
@@ -116,13 +117,13 @@ def _stop(side: Side, source: Json, to: Side, found: Json | None) -> None:
         note = note._replace(unused=True)
         source = side.kube.patch("etcdclusters", source, {"metadata": {"annotations": note.annotation()}})
         to.wait(lambda: _delete(to, source))
-    if (saved := state.note_of(source)) is not None:
+    if (saved := moves.note_of(source)) is not None:
         to.until_gone(_STOP, lambda: _delete_claims(to, saved.uid))
 
 
 def _pause(to: Side, source: Json) -> Progress:
     _require_unused(to, found := to.cluster(), source)
-    to.kube.patch("etcdclusters", found, {"metadata": state.unchanged(found), "spec": {"paused": True}})
+    to.kube.patch("etcdclusters", found, {"metadata": moves.unchanged(found), "spec": {"paused": True}})
     return Progress(1, _STOP, f"{_STOP}: it has never admitted clients")
 
 
@@ -143,7 +144,7 @@ def _delete_claims(to: Side, uid: str) -> list[Json]:
     return list(filter(None, [to.find()]))
 
 
-def _cancel_failback(side: Side, source: Json, to: Side, note: state.Note) -> None:
+def _cancel_failback(side: Side, source: Json, to: Side, note: moves.Note) -> None:
     """The note comes first: a move that creates the EtcdRestore at the same time then deletes it again."""
     side.kube.patch("etcdclusters", source, {"metadata": {"annotations": note.annotation()}})
 
@@ -157,7 +158,7 @@ def _cancel_failback(side: Side, source: Json, to: Side, note: state.Note) -> No
             )
             raise _has_served(to)
         for each in running:
-            if not state.is_in_folder(each["spec"].get("backup", {}).get("target", {}), source):
+            if not moves.is_in_folder(each["spec"].get("backup", {}).get("target", {}), source):
                 raise PluginError(f"EtcdRestore {name_of(each)} at {to.title} isn't part of this move. Delete it first")
         for each in running:
             to.kube.delete("etcdrestores", each)
@@ -172,9 +173,9 @@ def _request(side: Side, seal_id: str, *, is_free: bool) -> Progress:
     source = side.cluster()
     if not is_free:
         _require_unpublished(source)
-    if state.seal_of(source).get("id") == seal_id:
-        about = {**state.unchanged(source), "annotations": {UNDO_SEAL: seal_id}}
+    if moves.seal_of(source).get("id") == seal_id:
+        about = {**moves.unchanged(source), "annotations": {UNDO_SEAL: seal_id}}
         side.kube.patch("etcdclusters", source, {"metadata": about})
-    elif state.active_seal(source) == seal_id:
+    elif moves.active_seal(source) == seal_id:
         seal.withdraw(side, source)
     return Progress(1, "Undo", "Undo: requested")
