@@ -65,8 +65,15 @@ def _destination(source: Side, context: str, namespace: str) -> Side:
 @options.name
 @click.option("--to-context", required=True, metavar="CONTEXT", callback=_value, help="The destination's context.")
 @_to_namespace
-@click.option("--to-store", metavar="STORE", callback=_value, help="Its EtcdBackupStore. Default: the source's name.")
-@click.option("--identity-secret", metavar="SECRET", callback=_value, help="Its Secret with the store's private key.")
+@click.option(
+    "--to-store",
+    metavar="STORE",
+    callback=_value,
+    help="The EtcdBackupStore there. Default: the same name as the source's store.",
+)
+@click.option(
+    "--identity-secret", metavar="SECRET", callback=_value, help="The Secret there with the store's private key."
+)
 @click.option("--patch", metavar="PATCH", callback=_patch, help="A merge patch for the spec of the new EtcdCluster.")
 @click.option("--check", is_flag=True, help="Stop after the trial restore and the plan.")
 @click.option("--manifest", type=click.Choice(["trial", "seal", "restore"]), help="Only print this step, for GitOps.")

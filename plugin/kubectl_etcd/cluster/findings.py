@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_operator.api.conditions import blocker_text
+from kubectl_etcd.cluster import moves
 from kubectl_etcd.cluster.clusters import condition
 
 if TYPE_CHECKING:
@@ -60,6 +61,12 @@ class Finding(NamedTuple):
 
 def findings(health: Health) -> list[Finding]:
     """Return what the operator reports, and what it hasn't seen yet."""
+    if moves.awaits_revision(health.cluster):
+        words = (
+            f"a move has created {health.name}, but hasn't started its restore. Resuming it restores nothing. If "
+            "`kubectl etcd move` has ended, run it again at the source"
+        )
+        return [Finding("MoveUnfinished", words, urgent=True, commands=())]
     blocked = [
         _known(each["reason"], blocker_text(each["action"], each["message"]), urgent=True)
         for each in health.status.get("plan", {}).get("blocked", ())
@@ -91,7 +98,7 @@ def _seen_now(health: Health) -> Iterator[Finding]:
     if health.cluster["spec"].get("paused"):
         yield _known("Paused", "spec.paused is true, so the operator won't change anything", urgent=True)
     if health.sealed_advice:
-        yield _health_finding("Sealed", health.sealed_advice)
+        yield _health_finding("Sealed", health.sealed_advice, (*_EVENTS, "etcd seal NAME --undo"))
     elif condition(health.cluster, "Available").get("reason") == "Sealed":
         yield _health_finding("Sealed", "a seal blocks all writes")
     if _should_serve(health) and health.has_quorum is False:

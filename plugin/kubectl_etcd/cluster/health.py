@@ -7,8 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.record.seal import Seal, read_seal
 from etcd_operator.resources.ownership import CLUSTER
-from etcd_operator.resources.seal_advice import sealed_advice
-from kubectl_etcd.cluster import clusters, operator_state, probe
+from kubectl_etcd.cluster import clusters, moves, operator_state, probe
 from kubectl_etcd.cluster.probe import Answer
 from kubectl_etcd.errors import ApiError, NotFoundError
 from kubectl_etcd.kube.client import POOL, attempt
@@ -132,8 +131,7 @@ class Health(NamedTuple):
     @property
     def sealed_advice(self) -> str:
         """What a user can do with the cluster if a seal has stopped it; otherwise empty."""
-        seal, namespace = self.seal, self.cluster["metadata"]["namespace"]
-        return sealed_advice(namespace, self.name, seal) if seal is not None and seal.stops_members else ""
+        return moves.sealed_advice(self.cluster) if self.seal is not None and self.seal.stops_members else ""
 
     @property
     def knows_alarms(self) -> bool:

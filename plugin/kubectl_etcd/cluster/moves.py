@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import suppress
 from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -33,6 +34,11 @@ class Note(NamedTuple):
     stopped: bool = False
     unused: bool = False
 
+    @property
+    def place(self) -> str:
+        """The destination, for messages."""
+        return f"namespace {self.namespace} of the context {self.context}"
+
     def annotation(self) -> Json:
         """Return the annotation to set."""
         return {MOVED_TO: json.dumps(self._asdict())}
@@ -52,6 +58,20 @@ def note_of(source: Json) -> Note | None:
     except (ValueError, TypeError):
         raise PluginError(f"the annotation {MOVED_TO} can't be read. Restore it, or remove it") from None
     return note if note.seal == active_seal(source) else None
+
+
+def sealed_advice(cluster: Json) -> str:
+    """Return what to do with a sealed cluster. Unlike the operator's advice, this undo checks the destination."""
+    note = None
+    with suppress(PluginError):  # move and seal report a damaged annotation
+        note = note_of(cluster)
+    where = f" for a move to {note.place}, which" if note else ", so another cluster"
+    finish = " To finish an interrupted move, run its command again." if note and not note.stopped else ""
+    return (
+        f"{clusters.name_of(cluster)} is sealed{where} may have newer data and be serving clients.{finish} To bring "
+        "the data back, run `kubectl etcd move` there. `kubectl etcd seal --undo` checks that the destination has "
+        "never served, and then lets this cluster serve again"
+    )
 
 
 def seal_of(cluster: Json) -> Json:
@@ -113,8 +133,12 @@ def is_in_folder(target: Json, source: Json) -> bool:
 
 def is_reserved(destination: Json, source: Json) -> bool:
     """Return whether the EtcdCluster only waits for the source's revision."""
-    is_waiting = restores(destination, source) and target_of(destination).get("revision") == UNREACHABLE
-    return is_waiting and "clusterID" not in destination.get("status", {})
+    return restores(destination, source) and awaits_revision(destination)
+
+
+def awaits_revision(cluster: Json) -> bool:
+    """Return whether a move has created the EtcdCluster, and hasn't started its restore."""
+    return target_of(cluster).get("revision") == UNREACHABLE and "clusterID" not in cluster.get("status", {})
 
 
 def has_data_of(cluster: Json, sealed: Json) -> bool:

@@ -17,14 +17,16 @@ from etcd_operator.resources.ownership import (
     REVOKED_USERS,
     ROTATE,
     TAKE_OVER,
+    TRIAL_OF,
     UNDO_SEAL,
 )
 from kubectl_etcd import follow, interruption
 from kubectl_etcd.__main__ import run
 from kubectl_etcd.cli import move_cli
 from kubectl_etcd.cluster import operator_state
+from kubectl_etcd.cluster.findings import findings
 from tests.unit.plugin.moving import Killed, World
-from tests.unit.plugin.recorded import DOWN, UP
+from tests.unit.plugin.recorded import DOWN, UP, a_health, objects
 
 THERE, BACK, UNDO = "move orders --to-context new -y", "move orders --to-context old -y", "seal orders --undo -y"
 
@@ -171,7 +173,7 @@ REFUSALS = {
         reason: flag("new", "blocked", {"orders-trial": reason})
         for reason in ("StoreUnavailable", "BackupRejected", "RejectedByKubernetes", "Unschedulable")
     },
-    "no EtcdBackupStore": lambda it: it.new.objects.clear(),
+    'no namespace "shop"': lambda it: it.new.objects.clear(),
     "Use --identity-secret": there("etcdbackupstores", "prod", spec={"encryption": {}}),
     "needs Secret s3": there("etcdbackupstores", "prod", spec={"credentialsSecretName": "s3"}),
     "doesn't come from that seal": stranger(),
@@ -305,7 +307,7 @@ def test_a_destination_that_has_lost_its_status_or_is_gone_has_still_served(type
     assert "has admitted clients" in types(world.old, UNDO, 1)
     world.new.objects.clear()
     assert "unknown whether it has served" in types(world.old, UNDO, 1)
-    assert "has moved, to the context new" in types(world.old, f"{THERE} --manifest restore", 1)
+    assert "has moved, to namespace shop of the context new" in types(world.old, f"{THERE} --manifest restore", 1)
     assert "a second restore could let two clusters serve" in types(world.old, THERE, 1)
 
 
@@ -418,3 +420,36 @@ def test_a_seal_that_is_stopping_may_have_been_restored(types, world):
 def test_a_secret_that_the_user_does_not_own_is_not_exported(types, world):
     world.old.put("secrets", "cart-etcd-user", {"ownerReferences": None})
     assert "cart-etcd-user" not in types(world.old, "export-secrets orders", only_stdout=True)
+
+
+def test_a_mistyped_store_gets_a_suggestion(types, world):
+    world.new.put("namespaces", "shop")
+    printed = types(world.old, f"{THERE} --to-store prd", 1)
+    assert 'no EtcdBackupStore "prd" in namespace shop at the destination. Did you mean "prod"?' in printed
+
+
+def test_an_interrupted_trial_says_how_to_delete_it(types, world, capsys):
+    world.meanwhile = lambda: world.new.all("pods") and setattr(world, "limit", 0)
+    types(world.old, THERE)
+    interruption.report()
+    assert f"kubectl delete etcd -l {TRIAL_OF}=orders --context=new" in capsys.readouterr().err
+    assert world.new.all("etcdclusters")["orders-trial"]["metadata"]["labels"] == {TRIAL_OF: "orders"}
+
+
+def test_the_advice_after_a_move_names_the_other_side(types, world):
+    assert """'{"spec":{"bootstrap":null}}' --context=new""" in types(world.old, THERE)
+    assert "may have newer writes" in types(world.old, "seal orders")
+    assert "kubectl etcd move orders --to-context old --context=new" in types(world.old, UNDO, 1)
+    assert "--to-context old --to-namespace shop -n far" in types(world.old, f"{UNDO} --to-namespace far", 1)
+    assert "bootstrap" not in types(world.new, BACK)
+
+
+def test_both_sides_of_an_interrupted_move_say_how_to_continue(types):
+    moments = interrupted(types, "there")
+    old, new, _ = next(each for each in moments if each[0].orders["status"].get("seal", {}).get("phase") == "Sealed")
+    old.put("etcdclusters", "orders", status={"conditions": [], "seal": {"since": old.now().isoformat()}})
+    health = a_health(objects())
+    sealed = findings(health._replace(cluster=old.orders))[0]
+    assert "namespace shop of the context new" in sealed.message
+    assert ("etcd seal NAME --undo" in sealed.commands, UNDO_SEAL in sealed.message) == (True, False)
+    assert [each.reason for each in findings(health._replace(cluster=new.orders))] == ["MoveUnfinished"]

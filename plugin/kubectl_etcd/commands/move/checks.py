@@ -10,7 +10,7 @@ from kubectl_etcd.cluster import clusters, moves, streams
 from kubectl_etcd.cluster.clusters import name_of
 from kubectl_etcd.commands import restore
 from kubectl_etcd.commands.move import manifests
-from kubectl_etcd.errors import ApiError, PluginError, nearest
+from kubectl_etcd.errors import ApiError, NotFoundError, PluginError, nearest
 from kubectl_etcd.kube.client import attempt
 
 if TYPE_CHECKING:
@@ -96,9 +96,15 @@ def completed(to: Side, source: Json, options: Options) -> Options:
     """Return the options with their defaults, once the destination has the store and the key."""
     name = options.store or source["spec"].get("backup", {}).get("storeName") or moves.seal_of(source)["storeName"]
     if (store := to.find("etcdbackupstores", name)) is None:
+        if isinstance(attempt(lambda: to.kube.get("namespaces", None, to.namespace)), NotFoundError):
+            raise PluginError(
+                f'there is no namespace "{to.namespace}" at {to.title}. Create it with an EtcdBackupStore, or name '
+                "another one with --to-namespace"
+            )
+        hint = nearest(name, map(name_of, to.kube.list("etcdbackupstores", to.namespace)))
         raise PluginError(
-            f'there is no EtcdBackupStore "{name}" in namespace {to.namespace} at {to.title}. Create one for the '
-            "source's bucket or its replica, with its credentials, or name another one with --to-store"
+            f'there is no EtcdBackupStore "{name}" in namespace {to.namespace} at {to.title}.{hint} Create one for '
+            "the source's bucket or its replica, with its credentials, or name another one with --to-store"
         )
     if not options.identity_secret and "encryption" in store["spec"]:
         raise PluginError(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Self
 
+from etcd_operator.resources.ownership import TRIAL_OF
 from kubectl_etcd import interruption
 from kubectl_etcd.cluster import moves
 from kubectl_etcd.cluster.clusters import name_of
@@ -38,7 +39,7 @@ class Move:
     def checked(cls, side: Side, source: Json, to: Side, options: Options) -> Self:
         """Read both sides. Raises PluginError if the cluster can't move."""
         if note := moves.note_of(source):
-            raise PluginError(f"{side.name} is already moving, or has moved, to the context {note.context}")
+            raise PluginError(f"{side.name} is already moving, or has moved, to {note.place}")
         checks.can_seal(side, source)
         sealed = checks.predecessor(to, source)
         to.require_operator()
@@ -140,10 +141,16 @@ def move(side: Side, source: Json, to: Side, options: Options, *, only_check: bo
     note = moves.note_of(source)
     if note is None or only_check:
         left = "The source stays as it is." if moves.active_seal(source) else "The source wasn't sealed or changed."
-        interruption.advise(f"{left} Run the command again to start over, which also removes a leftover trial.")
+        again = f"{left} Run the command again to start over."
+        interruption.advise(again)
         try:
             planned = Move.checked(side, source, to, options)
-            planned.show(trial.run(to, manifests.trial(to, source, planned.spec, planned.options)))
+            body = manifests.trial(to, source, planned.spec, planned.options)
+            # Ctrl-C also ends kubectl's proxy, so the plugin can't delete the trial itself.
+            delete = to.typed("delete", "etcd", "-l", f"{TRIAL_OF}={to.name}")
+            interruption.advise(again, f"Otherwise delete the trial, which has a copy of your data: {delete}")
+            planned.show(trial.run(to, body))
+            interruption.advise(again)
             if only_check:
                 say(Styled("Checked.", GOOD), f" {side.name} can move. The trial was deleted.")
                 return
@@ -171,8 +178,8 @@ def _destination(to: Side, note: moves.Note) -> Json:
         raise PluginError("an undo of this move has begun, and has to finish first")
     if found is None or found["metadata"]["uid"] != note.uid:
         raise PluginError(
-            f"the seal is for the EtcdCluster with the UID {note.uid}, in namespace {note.namespace} of the context "
-            f"{note.context}. It isn't at {to.title}, and a second restore could let two clusters serve"
+            f"the seal is for the EtcdCluster with the UID {note.uid}, in {note.place}. It isn't at {to.title}, "
+            "and a second restore could let two clusters serve. Check --to-context and --to-namespace"
         )
     return found
 
@@ -251,4 +258,9 @@ def _report(source: Json, to: Side, moved: Json) -> None:
         Styled("Moved.", GOOD), f" {to.name} serves at {to.title} with every write up to the seal, revision {revision}."
     )
     say("Point your clients to it. Their certificates and passwords are still valid.")
+    if to.namespace != source["metadata"]["namespace"]:
+        say(f"Its Service is now in namespace {to.namespace}, so its DNS name has changed.")
+    if moves.restores(moved, source):
+        remove = to.typed("patch", "etcd", to.name, "--type=merge", "-p", '{"spec":{"bootstrap":null}}')
+        say("Remove spec.bootstrap, so that a recreated cluster doesn't start at the seal: ", Styled(remove, BOLD))
     say("To see when all members have joined and backups work: ", Styled(to.typed("etcd", "status", to.name), BOLD))

@@ -11,7 +11,7 @@ from kubectl_etcd.commands import restore
 from kubectl_etcd.commands.move import checks
 from kubectl_etcd.errors import PluginError
 from kubectl_etcd.follow import Progress
-from kubectl_etcd.terminal import BOLD, GOOD, Styled, document, say
+from kubectl_etcd.terminal import BOLD, GOOD, Styled, document, say, warn
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -35,7 +35,9 @@ def seal(side: Side, cluster: Json, output: str, *, yes: bool) -> None:
             restore.confirm(side.name)
     with undo_advice(side):
         found = moves.seal_of(sealed(side, moves.coming_seal(cluster), moves.note_of(cluster)))
-    say(Styled("Sealed.", GOOD), " This target has every acknowledged write:", err=True)
+    if note := moves.note_of(cluster):
+        warn(f"this seal is for a move to {note.place}, which may have newer writes. Don't restore it a second time")
+    say(Styled("Sealed.", GOOD), " This target has every write that this cluster has acknowledged:", err=True)
     document({"target": {key: found[key] for key in ("storeName", "path", "revision")}}, output)
 
 

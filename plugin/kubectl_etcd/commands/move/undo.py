@@ -6,6 +6,7 @@ change with the same precondition either stops the restore before that, or fails
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from etcd_operator.api.restore import FINAL_PHASES
@@ -21,11 +22,17 @@ from kubectl_etcd.follow import Progress
 from kubectl_etcd.terminal import GOOD, Styled, say, warn
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from kubectl_etcd.commands.move.side import Side
     from kubectl_etcd.kube.client import Json
 
 _UNCHECKED = "If you are sure that no other cluster serves this data or is about to, add --skip-destination"
 _STOP = "Stop the destination"
+
+
+class _HasServedError(Exception):
+    """The destination has admitted clients."""
 
 
 def undo(side: Side, source: Json, to: Side | None, *, unchecked: bool, yes: bool) -> None:
@@ -37,7 +44,7 @@ def undo(side: Side, source: Json, to: Side | None, *, unchecked: bool, yes: boo
         restore.check_none_runs(side.kube, source)
         if to is None and not unchecked:
             _require_unpublished(source)
-        found = None if to is None else _destination(source, to)
+        found = None if to is None else _destination(side, source, to)
         if to is not None and found is not None:
             say(f"This cancels the restore at {to.title}. If it is in Git, suspend its sync first.", err=True)
         if unchecked:
@@ -47,7 +54,8 @@ def undo(side: Side, source: Json, to: Side | None, *, unchecked: bool, yes: boo
             restore.confirm(side.name)
         interruption.advise("Run the command again to continue.")
         if to is not None:
-            _stop(side, source, to, found)
+            with _way_back(side, to):
+                _stop(side, source, to, found)
         side.wait(lambda: _request(side, seal_id, is_free=unchecked or to is not None))
     side.until("Resume", lambda cluster: not moves.active_seal(cluster) and moves.is_available(cluster))
     say(Styled("Undone.", GOOD), f" {side.name} serves again.")
@@ -59,7 +67,7 @@ def _require_unpublished(source: Json) -> None:
         raise PluginError(f"the seal may have been restored. Name the destination with --to-context. {_UNCHECKED}")
 
 
-def _destination(source: Json, to: Side) -> Json | None:
+def _destination(side: Side, source: Json, to: Side) -> Json | None:
     """Return the EtcdCluster to stop; None if this command has deleted it."""
     note = moves.note_of(source)
     try:
@@ -79,7 +87,8 @@ def _destination(source: Json, to: Side) -> Json | None:
             f"unknown whether it has served. {_UNCHECKED}"
         )
     if not _is_failback(found, source):
-        _require_unused(to, found, source)
+        with _way_back(side, to):
+            _require_unused(to, found, source)
     return found
 
 
@@ -93,17 +102,23 @@ def _require_unused(to: Side, found: Json, source: Json) -> None:
     """The labels count too, because the status may have been lost."""
     has_data = any(label(each, CLUSTER_ID) for each in to.labelled("persistentvolumeclaims"))
     if "clusterID" in found.get("status", {}) or has_data or any(label(each, SERVING) for each in to.labelled("pods")):
-        raise _has_served(to)
+        raise _HasServedError
     if not moves.restores(found, source):
         raise PluginError(f"{to.name} at {to.title} doesn't restore this cluster. Check --to-context. {_UNCHECKED}")
 
 
-def _has_served(to: Side) -> PluginError:
-    back = to.typed("etcd", "move", to.name, "--to-context", "CONTEXT")
-    return PluginError(
-        f"{to.name} at {to.title} has admitted clients, so an undo could lose their writes. To move it back with "
-        f"these writes, run: {back}"
-    )
+@contextmanager
+def _way_back(side: Side, to: Side) -> Iterator[None]:
+    """Say how to move back if the block finds that the destination has served."""
+    try:
+        yield
+    except _HasServedError:
+        namespace = ("--to-namespace", side.namespace) if side.namespace != to.namespace else ()
+        back = to.typed("etcd", "move", to.name, "--to-context", side.context or "CONTEXT", *namespace)
+        raise PluginError(
+            f"{to.name} at {to.title} has admitted clients, so an undo could lose their writes. To move it back with "
+            f"these writes, run: {back}"
+        ) from None
 
 
 def _stop(side: Side, source: Json, to: Side, found: Json | None) -> None:
@@ -138,7 +153,7 @@ def _delete_claims(to: Side, uid: str) -> list[Json]:
     """Delete the copies of the sealed data. No Pod is awaited: without its EtcdCluster, none gets clients."""
     for claim in to.labelled("persistentvolumeclaims"):
         if label(claim, CLUSTER_ID):
-            raise _has_served(to)
+            raise _HasServedError
         if label(claim, CLUSTER_UID) == uid:
             to.kube.delete("persistentvolumeclaims", claim)
     return list(filter(None, [to.find()]))
@@ -156,7 +171,7 @@ def _cancel_failback(side: Side, source: Json, to: Side, note: moves.Note) -> No
             side.kube.patch(
                 "etcdclusters", source, {"metadata": {"annotations": note._replace(stopped=False).annotation()}}
             )
-            raise _has_served(to)
+            raise _HasServedError
         for each in running:
             if not moves.is_in_folder(each["spec"].get("backup", {}).get("target", {}), source):
                 raise PluginError(f"EtcdRestore {name_of(each)} at {to.title} isn't part of this move. Delete it first")
