@@ -4,6 +4,10 @@ from tests.mutants.mutation import mutations
 
 ALL = (
     *mutations(
+        "plan/in_place/prepare.py",
+        ("only a proved seal has read the volumes", " and old.record.seal.phase is SealPhase.SEALED", ""),
+    ),
+    *mutations(
         "plan/facts/seal.py",
         ("an undo names its seal", ".get(UNDO_SEAL) == seal.id", ".get(UNDO_SEAL)"),
         ("the claims remember a seal", "*recovered)", ")"),

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, TypeGuard
 
 from etcd_operator.api.conditions import Action, BlockReason
+from etcd_operator.api.seal import SealPhase
 from etcd_operator.plan.backup_verdicts import with_backup_verdict
 from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.evidence import evidence
@@ -61,7 +62,8 @@ def _select_backup(old: ClusterState, new: ClusterState) -> Plan | None:
         return plan
     found = assess(evidence(old.observed))
     unexamined = (each for each in found.comparison.unexamined if each.medium is Medium.VOLUME)
-    unread = tuple(each.name for each in unexamined if each.state is not DataState.OUTDATED)
+    is_read = old.record.seal is not None and old.record.seal.phase is SealPhase.SEALED  # by the proof of the seal
+    unread = () if is_read else tuple(each.name for each in unexamined if each.state is not DataState.OUTDATED)
     has_diverged = is_given_up(evidence(old.observed), restore.path, restore.revision, restore.created_at)
     doubt = Doubt.DIVERGED if has_diverged else found.history.doubt
     return replace(plan, record=replace(plan.record, restore=replace(restore, unread=unread, doubt=doubt)))

@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import pytest
 
+from etcd_operator.agent_api.reports import FoundBackup, RestoreReports
 from etcd_operator.agent_api.stream import Need, NeedReason
 from etcd_operator.api.backup import BackupPhase
 from etcd_operator.api.seal import SealPhase, SealRequest
@@ -12,9 +13,9 @@ from etcd_operator.etcd.alarms import seal_member
 from etcd_operator.plan.unsaved import repair
 from etcd_operator.record.seal import Seal, read_mark, seal_mark
 from etcd_operator.resources.ownership import SEAL, UNDO_SEAL
-from tests.builders import CLUSTER_ID, NOW, START_CHECK, a_backup, having, reporting, with_record, with_status
+from tests.builders import CLUSTER_ID, IDENTITY, NOW, START_CHECK, a_backup, having, reporting, with_record, with_status
 from tests.unit.plan.decide import ENTROPY, block_reasons, created_body, decide, steps_of, with_state
-from tests.unit.plan.in_place import SERVING, A, B, C, in_phase, ran, stopped
+from tests.unit.plan.in_place import PATH, SERVING, A, B, C, in_phase, ran, stopped
 from tests.unit.plan.test_inspection import wal
 from tests.unit.plan.test_stream import OPEN, POD, REPORT, streaming
 from tests.unit.status.write import status_of
@@ -210,6 +211,14 @@ def test_a_restore_has_to_name_the_seal():
     assert not starts(at("Sealed"))
     assert not starts(at("Undone", SERVING), replacesSeal=seal)
     assert phase(asking(at("Flushing", running(A, B)))) == "Aborted"
+
+
+@pytest.mark.parametrize(("reached", "unread"), [("Sealed", ()), ("Stopping", (A, B, C))])
+def test_a_failback_counts_the_volumes_as_read_only_after_the_proof(reached, unread):
+    found = FoundBackup(PATH, created_at="2026-11-22T11:00:00Z", size=1, revision=700, etcd_version="3.6.18")
+    observed = in_phase(at(reached), "Preparing", replacesSeal=a_seal(reached).id)
+    plan = decide(ran(observed, IDENTITY.restore_pod, RestoreReports(found=found)))
+    assert plan.record.in_place.other.restore.unread == unread
 
 
 def asking(observed, **fields):
