@@ -14,5 +14,6 @@ def sealed_advice(namespace: str, name: str, seal: Seal) -> str:
     return (
         f"{name} is sealed, so another cluster may have newer data and be serving clients. To bring that "
         f'data back, run `kubectl etcd move` there, or apply an EtcdRestore with replacesSeal: "{seal.id}". If no '
-        f"other cluster has served, undo the seal: {undo_command(namespace, name, seal)}"
+        f"other cluster has served, undo the seal with `kubectl etcd seal {name} -n {namespace} --undo`, which checks "
+        f"the destination first. Without that check: {undo_command(namespace, name, seal)}"
     )

@@ -10,7 +10,7 @@ from kubectl_etcd.terminal import clean, say
 
 _INDEX, _ALERTS = "README", "Alerts"
 _GROUPS = (
-    *(_ALERTS, "APIServerError", "BackupHealthy", "ChangeStream", "Conditions"),
+    *(_ALERTS, "APIServerError", "BackupHealthy", "Conditions", "ChangeStream"),
     *("EtcdBackup", "EtcdRestore", "EtcdRevert", "EtcdUser"),
 )
 """The pages whose headings are alerts or reasons. One heading may list several, separated by commas."""
