@@ -123,7 +123,8 @@ def _seen_now(health: Health) -> Iterator[Finding]:
 
 def _should_serve(health: Health) -> bool:
     is_adopting = health.phase == "Adopting" and bool(health.old_voters)
-    serves = is_adopting or health.phase in {"Running", "Degraded", "NoQuorum", "Paused"}
+    has_started = health.phase == "Paused" and bool(health.size)  # a cluster may be created paused
+    serves = is_adopting or has_started or health.phase in {"Running", "Degraded", "NoQuorum"}
     return bool(health.cluster["spec"]["replicas"]) and serves and not health.sealed_advice
 
 

@@ -25,6 +25,7 @@ from kubectl_etcd.__main__ import run
 from kubectl_etcd.cli import move_cli
 from kubectl_etcd.cluster import operator_state
 from kubectl_etcd.cluster.findings import findings
+from kubectl_etcd.cluster.health import judge
 from tests.unit.plugin.moving import Killed, World
 from tests.unit.plugin.recorded import DOWN, UP, a_health, objects
 
@@ -453,3 +454,10 @@ def test_both_sides_of_an_interrupted_move_say_how_to_continue(types):
     assert "namespace shop of the context new" in sealed.message
     assert ("etcd seal NAME --undo" in sealed.commands, UNDO_SEAL in sealed.message) == (True, False)
     assert [each.reason for each in findings(health._replace(cluster=new.orders))] == ["MoveUnfinished"]
+
+
+def test_a_cluster_that_was_created_paused_has_lost_no_quorum():
+    health = a_health(objects())
+    cluster = {**health.cluster, "spec": {**health.cluster["spec"], "paused": True}, "status": {"phase": "Paused"}}
+    reasons = {each.reason for each in findings(judge(cluster, health.operator, {}, {}))}
+    assert reasons & {"Paused", "NoQuorum"} == {"Paused"}
