@@ -1,5 +1,6 @@
 """A StatefulSet of etcd as people run it without the operator."""
 
+import json
 from base64 import b64decode
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -48,10 +49,16 @@ class Source:
         """Create the StatefulSet with further `variables`, and wait until all members serve."""
         self.kube.apply([*self._secrets(), *_services(), self._stateful_set(variables)], namespace=self.namespace)
         self.becomes_ready()
+        eventually(self._all_have_announced_themselves)
         if self.tokens:
             self.ctl("user", "add", f"root:{PASSWORD}")
             self.ctl("auth", "enable")
         return self
+
+    def _all_have_announced_themselves(self) -> None:
+        """A member is ready before the member list has its client URL."""
+        members = json.loads(self.ctl("member", "list", "--write-out=json"))["members"]
+        assert all(each.get("clientURLs") for each in members), members
 
     def becomes_ready(self) -> None:
         """Wait until as many Pods are ready as the StatefulSet asks for."""
