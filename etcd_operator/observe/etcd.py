@@ -6,6 +6,7 @@ import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
+from etcd_operator.api.adoption import AdoptionPhase
 from etcd_operator.api.cluster import ClientTLS
 from etcd_operator.etcd.client import Endpoint, Tls
 from etcd_operator.etcd.errors import (
@@ -84,7 +85,10 @@ def _deadline(observed: Observation, member: str) -> float:
     known = {} if isinstance(observed.nodes, Unknown) else observed.nodes
     pod = observed.pods[member]
     node = known.get(pod.node or "")
-    is_up = pod.receives_traffic or (pod.etcd_ready and not pod.meta.deleting)
+    adoption = observed.cluster.record.adoption
+    # An adoption holds with a learner, which is never ready. The user's next step depends on its answer.
+    is_holding = adoption is not None and adoption.phase is AdoptionPhase.HOLDING
+    is_up = pod.receives_traffic or ((pod.etcd_ready or is_holding) and not pod.meta.deleting)
     return DEADLINE if is_up and (node is None or node.ready) else SHORT_DEADLINE
 
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING
 from unittest.mock import AsyncMock
 
 import pytest
 
+from etcd_operator.api.adoption import AdoptionPhase
 from etcd_operator.etcd.errors import UnreachableError
 from etcd_operator.observation import KnownRevision, Unauthorized, Unknown
 from etcd_operator.observe import etcd as etcd_reader
@@ -32,6 +34,7 @@ from tests.builders import (
     without,
 )
 from tests.unit.fakes import FakeEtcd
+from tests.unit.plan.adopting import before, with_adoption
 
 if TYPE_CHECKING:
     from etcd_operator.observation import Etcd, Node, Observation, Pod
@@ -301,3 +304,11 @@ async def test_only_a_new_member_is_passed_over_while_its_connection_is_pending(
     pod = replace(a_pod(C.name, voter=voter), first_start=first_start)
     found = await read(answering(*MEMBERS[:3]), having(an_observation(Stage.STABLE), pod))
     assert (found.views[C.name].healthy, found.members) == (is_asked, AGREED)
+
+
+@pytest.mark.parametrize(("phase", "deadline"), [("Joining", SHORT_DEADLINE), ("Holding", DEADLINE)])
+def test_the_learner_of_a_holding_adoption_gets_the_full_time(phase, deadline):
+    observed, etcd = with_adoption(before("the new members have joined"), phase=AdoptionPhase(phase)), answering()
+    (learner,) = observed.cluster.record.joining
+    asyncio.run(read(etcd, having(observed, replace(observed.pods[learner], etcd_ready=False))))
+    assert etcd.timeouts[learner] == deadline
