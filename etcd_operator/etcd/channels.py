@@ -83,10 +83,12 @@ class Channels:
         for connection in [self.connections.pop(member) for member in self.connections.keys() - set(members)]:
             await connection.channel.close()
 
-    async def is_connecting(self, at: Endpoint) -> bool:
-        """Begin a connection attempt if there is no connection, and return whether one is under way."""
-        state = (await self._connection(at)).channel.get_state(try_to_connect=True)
-        return state in {grpc.ChannelConnectivity.IDLE, grpc.ChannelConnectivity.CONNECTING}
+    def is_connecting(self, at: Endpoint) -> bool:
+        """Return whether a connection attempt to the member is under way."""
+        connection = self.connections.get(at.member)
+        if connection is None or connection.address != at.address:
+            return False
+        return connection.channel.get_state() is grpc.ChannelConnectivity.CONNECTING
 
     async def log_in(self, at: Endpoint, login: Login, *, within: float) -> str:
         """Return a token for the user."""

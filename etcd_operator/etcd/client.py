@@ -168,8 +168,8 @@ class EtcdClient(Protocol):
         """
         ...
 
-    async def is_connecting(self, at: Endpoint) -> bool:
-        """Connect in the background if necessary, and return whether the member has yet to answer that attempt."""
+    def is_connecting(self, at: Endpoint) -> bool:
+        """Return whether the member has yet to answer the connection attempt of an earlier call."""
         ...
 
     def doubts_connections(self) -> bool:

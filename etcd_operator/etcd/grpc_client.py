@@ -120,9 +120,9 @@ class GrpcEtcdClient:
         connection.connected_at, connection.failures = time.monotonic(), 0
         return None
 
-    async def is_connecting(self, at: Endpoint) -> bool:
+    def is_connecting(self, at: Endpoint) -> bool:
         """See `EtcdClient.is_connecting`."""
-        return await self._channels.is_connecting(at)
+        return self._channels.is_connecting(at)
 
     def doubts_connections(self) -> bool:
         """See `EtcdClient.doubts_connections`."""

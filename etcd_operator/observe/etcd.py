@@ -55,12 +55,12 @@ async def read(etcd: EtcdClient, observed: Observation, highest: KnownRevision |
 
 
 async def _ask_pod(etcd: EtcdClient, observed: Observation, endpoint: Endpoint, at_least: int) -> MemberView:
-    """A new member may leave a connection unanswered for seconds while it already votes, so that isn't awaited."""
+    """A new member may leave a connection unanswered for seconds while it already votes. No reconcile waits twice."""
     pod, within = observed.pods[endpoint.member], _deadline(observed, endpoint.member)
     starts, lacked_quorum = not pod.receives_traffic, bool(observed.cluster.reported.revision)
-    if starts and pod.first_start and observed.cluster.record.bootstrapped and await etcd.is_connecting(endpoint):
+    if starts and pod.first_start and observed.cluster.record.bootstrapped and etcd.is_connecting(endpoint):
         reads_ok = await etcd.reads_ok(endpoint, within=within)
-        if await etcd.is_connecting(endpoint):
+        if etcd.is_connecting(endpoint):
             silent = Unknown(f"{endpoint.member} at {endpoint.address} doesn't accept connections yet")
             return MemberView(silent, silent, reads_ok=reads_ok)
     return await ask(etcd, endpoint, within=within, starts=starts, at_least=at_least, lacked_quorum=lacked_quorum)

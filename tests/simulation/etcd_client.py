@@ -105,7 +105,7 @@ class SimEtcdClient:
         process = next((one for one in view.processes.values() if f"{one.ip}:2379" == at.address), None)
         return process is not None and at.member not in self._unreached and view.reads_ok(process)
 
-    async def is_connecting(self, _at: Endpoint) -> bool:
+    def is_connecting(self, _at: Endpoint) -> bool:
         """See `EtcdClient.is_connecting`."""
         return False
 

@@ -225,7 +225,7 @@ class FakeEtcd:
         self.asked_at_metrics_port.append(at.member)
         return at.member in self.serving_reads
 
-    async def is_connecting(self, _at: Endpoint) -> bool:
+    def is_connecting(self, _at: Endpoint) -> bool:
         """See `EtcdClient.is_connecting`."""
         return False
 

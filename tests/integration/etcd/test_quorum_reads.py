@@ -2,11 +2,12 @@
 
 import socket
 from dataclasses import replace
-from functools import partial
+
+import pytest
 
 from e2e.support.ports import free_ports
 from etcd_operator.etcd.client import Endpoint
-from etcd_operator.etcd.errors import UnansweredError
+from etcd_operator.etcd.errors import EtcdError, UnansweredError
 from etcd_operator.etcd.grpc_client import GrpcEtcdClient
 from etcd_operator.etcd.versions import Version
 from tests.integration.etcd_servers import (
@@ -99,15 +100,17 @@ async def test_an_unreachable_member_counts_as_unable_to_read(client: GrpcEtcdCl
     assert not await client.reads_ok(replace(at, metrics_url=f"http://127.0.0.1:{port}"), within=1.0)
 
 
-async def test_a_connection_attempt_ends_without_a_call(client, trio):
-    async def has_ended(at):
-        if await client.is_connecting(at):
-            raise UnansweredError(at.member, "it is still connecting")
-
+async def test_a_connection_attempt_outlasts_the_call_that_began_it(client):
     with socket.create_server(("127.0.0.1", 0)) as listener:  # like the client port of a member that doesn't serve yet
-        silent = Endpoint("silent", f"127.0.0.1:{listener.getsockname()[1]}", None)
-        serving = replace(trio[0].endpoint(), member="serving")
-        for at in (silent, serving):
-            assert await client.is_connecting(at)
-            await until(partial(has_ended, at))
-    assert (await client.status(serving, within=WITHIN)).leader_id
+        at = Endpoint("new", f"127.0.0.1:{listener.getsockname()[1]}", None)
+        assert not client.is_connecting(at)
+        with pytest.raises(EtcdError):
+            await client.status(at, within=0.1)
+        assert client.is_connecting(at)
+        assert not client.is_connecting(replace(at, address="127.0.0.1:1"))
+
+        async def gives_up():
+            if client.is_connecting(at):
+                raise UnansweredError(at.member, "it is still connecting")
+
+        await until(gives_up)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING
-from unittest.mock import AsyncMock
 
 import pytest
 
@@ -300,7 +299,7 @@ async def test_the_list_of_a_member_that_is_behind_comes_last():
 async def test_only_a_new_member_is_passed_over_while_its_connection_is_pending(
     monkeypatch, voter, first_start, is_asked
 ):
-    monkeypatch.setattr(FakeEtcd, "is_connecting", AsyncMock(side_effect=lambda at: at.member == C.name))
+    monkeypatch.setattr(FakeEtcd, "is_connecting", lambda _, at: at.member == C.name)
     pod = replace(a_pod(C.name, voter=voter), first_start=first_start)
     found = await read(answering(*MEMBERS[:3]), having(an_observation(Stage.STABLE), pod))
     assert (found.views[C.name].healthy, found.members) == (is_asked, AGREED)
