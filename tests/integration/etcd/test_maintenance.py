@@ -16,7 +16,7 @@ VALUE = bytes(MI // 2)
 
 def _defragment(server, version, *, skip):
     """Run the command of the init container, and return the size of the database."""
-    etcdutl = binaries.ensure("etcdutl", version=version)
+    etcdutl = binaries.ensure("etcdutl", version=str(version))
     subprocess.run([etcdutl, "defrag", f"--data-dir={server.data}", f"--help={skip}"], check=True, timeout=120)
     return (server.data / "member/snap/db").stat().st_size
 
