@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import re
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from etcd_operator.api.backup import BackupPhase, RestoreResult
 from etcd_operator.api.cluster import ClusterSpec, Json
@@ -13,8 +13,8 @@ from etcd_operator.api.effective import EffectiveSpec
 from etcd_operator.api.store_check import StoreCheck
 from etcd_operator.api.times import duration
 from etcd_operator.format1 import read as format1
-from etcd_operator.observation import Backup, Budget, Cause, Claim, Cluster, Meta, Node, Pod, Problem, Secret, Service
-from etcd_operator.observe.container_problem import OWN_CONTAINERS, container_problem
+from etcd_operator.observation import Backup, Budget, Claim, Cluster, Meta, Node, Pod, Secret, Service
+from etcd_operator.observe.pod_problem import pod_problem, why_unready
 from etcd_operator.record import read_record
 from etcd_operator.record.choices import with_saved_choices
 from etcd_operator.resources.backup import BEFORE_VERSION, SLOT
@@ -29,9 +29,6 @@ from etcd_operator.resources.pod import (
 )
 from etcd_operator.resources.quantity import whole_number
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 """Kubernetes' annotation on a claim: the node for which the volume was created."""
 
@@ -39,9 +36,6 @@ GROWTH = frozenset({"Resizing", "FileSystemResizePending", "ControllerResizeErro
 """The conditions of a claim whose volume is being expanded."""
 
 PEERS_FLAG = "--peers="
-
-KUBELET_UNREADY = frozenset({"ContainersNotReady", "ReadinessGatesNotReady"})
-"""The kubelet's reasons for `Ready=False`. A node controller gives none."""
 
 _PHASES = {str(phase): phase for phase in BackupPhase}
 
@@ -232,7 +226,7 @@ def pod(body: Json) -> Pod:
     check = _container(status.get("initContainerStatuses", ()), START_CHECK_CONTAINER)
     defragment = _container(status.get("initContainerStatuses", ()), DEFRAGMENT_CONTAINER)
     scheduled = conditions.get("PodScheduled", {})
-    unready = _unready(status, conditions.get("Ready", {}))
+    unready = why_unready(status, conditions.get("Ready", {}))
     return Pod(
         meta=identity,
         member=identity.labels.get(MEMBER, identity.name),
@@ -241,7 +235,7 @@ def pod(body: Json) -> Pod:
         running="running" in etcd.get("state", {}),
         ready=conditions.get("Ready", {}).get("status") == "True",
         finished=status.get("phase") in {"Failed", "Succeeded"},
-        problem=_problem(body["spec"], status, conditions),
+        problem=pod_problem(body["spec"], status, conditions),
         etcd_ready=bool(etcd.get("ready")),
         not_ready_reason=unready,
         not_ready_since=_moment(conditions["Ready"].get("lastTransitionTime")) if unready else None,
@@ -304,51 +298,3 @@ def _is_first_start(spec: Json) -> bool:
 def _container(statuses: Any, name: str) -> Json:
     found: Json = next((status for status in statuses if status["name"] == name), {})
     return found
-
-
-def _problem(spec: Json, status: Json, conditions: dict[str, Json]) -> Problem | None:
-    """Return what keeps etcd from running."""
-    scheduled = conditions.get("PodScheduled", {})
-    if scheduled.get("status") == "False":
-        return Problem(Cause.UNSCHEDULABLE, scheduled.get("message", "the Pod can't be scheduled on any node"))
-    if status.get("phase") == "Failed" and status.get("reason"):
-        return Problem(Cause.NODE, f"{status['reason']}: {status.get('message', '')}".rstrip(": "))
-    in_turn = _up_to_etcd(spec, status, initialized=conditions.get("Initialized", {}).get("status") == "True")
-    if any(_is_own(container) and "running" in container.get("state", {}) for container in in_turn):
-        return None
-    return next(_container_problems(in_turn), None)
-
-
-def _up_to_etcd(spec: Json, status: Json, *, initialized: bool) -> list[Json]:
-    """Return the init containers and etcd, in the order in which they can be the cause.
-
-    Once the Pod is initialized, etcd restarts without its native sidecars, so they come last.
-    """
-    inits = status.get("initContainerStatuses", ())
-    etcd = (container for container in status.get("containerStatuses", ()) if container["name"] == ETCD_CONTAINER)
-    sidecars = {init["name"] for init in spec.get("initContainers", ()) if init.get("restartPolicy") == "Always"}
-    return sorted([*inits, *etcd], key=lambda container: initialized and container["name"] in sidecars)
-
-
-def _is_own(container: Json) -> bool:
-    return container["name"] in OWN_CONTAINERS
-
-
-def _unready(status: Json, ready: Json) -> str:
-    """Return which injected container or gate keeps the Pod from being ready although etcd is; empty if none does."""
-    containers = [*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())]
-    etcd = _container(containers, ETCD_CONTAINER)
-    if ready.get("status") != "False" or ready.get("reason") not in KUBELET_UNREADY or not etcd.get("ready"):
-        return ""
-    trouble = next(_container_problems([container for container in containers if not _is_own(container)]), None)
-    return trouble.message if trouble else str(ready.get("message", ready["reason"]))
-
-
-def _container_problems(containers: list[Json]) -> Iterator[Problem]:
-    for container in containers:
-        problem = container_problem(container)
-        if problem is not None and not _is_own(container):
-            named = problem.cause is Cause.CRASHING
-            problem = Problem(Cause.INJECTED, problem.message if named else f"{container['name']}: {problem.message}")
-        if problem is not None:
-            yield problem
