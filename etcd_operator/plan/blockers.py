@@ -8,21 +8,19 @@ from etcd_operator.api.cluster import Resize
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import may_remove_dead, needed_to_add, quorum
-from etcd_operator.observation import Cause, Unauthorized, Unknown
+from etcd_operator.observation import Unauthorized, Unknown
 from etcd_operator.plan.facts.adoption import adoption_blockers, is_cancelled, may_add
-from etcd_operator.plan.facts.bootstrap import may_bootstrap
 from etcd_operator.plan.facts.ca_blockers import ca_blockers, earlier_cas
 from etcd_operator.plan.facts.copied_keys import copy_blockers
 from etcd_operator.plan.facts.corruption import hash_blockers
 from etcd_operator.plan.facts.defragmentation import space_blockers
 from etcd_operator.plan.facts.images import wrong_images
 from etcd_operator.plan.facts.loss import loss
-from etcd_operator.plan.facts.minimum_revision import outdated
 from etcd_operator.plan.facts.own_secrets import own_secret_blockers
 from etcd_operator.plan.facts.placement import can_remove, removal_candidate
 from etcd_operator.plan.facts.restore import restore_blockers
 from etcd_operator.plan.facts.rollback import rollback_blockers
-from etcd_operator.plan.facts.rollout import all_fail, not_ready_reason, too_large_database
+from etcd_operator.plan.facts.rollout import all_fail, too_large_database
 from etcd_operator.plan.facts.service import service_blockers
 from etcd_operator.plan.facts.tls import tls_blockers
 from etcd_operator.plan.facts.upgrade_backup import failed_backup, needs_backup
@@ -30,16 +28,16 @@ from etcd_operator.plan.facts.users import auth_blockers
 from etcd_operator.plan.facts.versions import version_blocker
 from etcd_operator.plan.facts.volumes import volume_mismatch
 from etcd_operator.plan.facts.window import window_blockers
+from etcd_operator.plan.member_blockers import member_blockers
 from etcd_operator.plan.model import Blocker
 from etcd_operator.resources.names import member_of
-from etcd_operator.resources.quantity import quantity, whole_number
+from etcd_operator.resources.quantity import quantity
 from etcd_operator.resources.tuning import too_small_for_quota, tuning
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_operator.etcd.client import MemberList
-    from etcd_operator.observation import Claim
     from etcd_operator.plan.state import ClusterState, Membership
 
 UNAUTHORIZED = (
@@ -47,19 +45,6 @@ UNAUTHORIZED = (
     "repair, resize, upgrade or back up the cluster. The operator needs a client certificate, which it only has if "
     "tls.client is Mutual. Run etcdctl auth disable, or restore a snapshot into a cluster with tls.client: Mutual"
 )
-
-_REASON = {
-    Cause.UNSCHEDULABLE: BlockReason.UNSCHEDULABLE,
-    Cause.IMAGE: BlockReason.IMAGE,
-    Cause.DATA_LOST: BlockReason.DATA_LOST,
-    Cause.DATA_CORRUPTED: BlockReason.DATA_CORRUPTED,
-    Cause.VOLUME_CHECK_PENDING: BlockReason.VOLUME_CHECK_PENDING,
-    Cause.CRASHING: BlockReason.CRASHING,
-    Cause.CONTAINER_CONFIG: BlockReason.CONTAINER_CONFIG_ERROR,
-    Cause.STORAGE: BlockReason.VOLUME_UNAVAILABLE,
-    Cause.NODE: BlockReason.NODE,
-    Cause.INJECTED: BlockReason.INJECTED,
-}
 
 
 def blockers(state: ClusterState) -> tuple[Blocker, ...]:
@@ -75,7 +60,7 @@ def blockers(state: ClusterState) -> tuple[Blocker, ...]:
         *tls_blockers(state),
         *restore_blockers(state),
         *of_membership,
-        *_all_member_blockers(state),
+        *member_blockers(state),
         *window_blockers(state),
         *auth_blockers(state.observed),
         *service_blockers(state),
@@ -308,48 +293,3 @@ def _restart_blocker(nodes: Unknown) -> Blocker:
 def _runs(state: ClusterState, member: str) -> bool:
     pod = state.observed.pods.get(member)
     return pod is not None and pod.running and pod.problem is None
-
-
-def _all_member_blockers(state: ClusterState) -> Iterator[Blocker]:
-    leaving = state.record.removing
-    for member in state.record.all_members:
-        if member not in _stopped_by_rollback(state) and (leaving is None or member != leaving.member):
-            yield from _member_blockers(state, member)
-
-
-def _stopped_by_rollback(state: ClusterState) -> tuple[str, ...]:
-    """Return the members that don't run because of a rollback, which has its own blocker."""
-    return (*state.record.held, *(outdated(state) if state.record.rolled_back else ()))
-
-
-def _suffices(state: ClusterState, claim: Claim) -> bool:
-    """Return whether a volume that doesn't expand already has the size that the spec asks for."""
-    return claim.expanding and (claim.capacity or 0) >= whole_number(state.spec.storage.size)
-
-
-def _member_blockers(state: ClusterState, member: str) -> Iterator[Blocker]:
-    pod, claim = state.observed.pods.get(member), state.observed.claims.get(member)
-    joining = member in state.record.joining
-    action, out = (
-        f"start {member}",
-        "The member can't rejoin. The operator will replace it if the other members have a quorum",
-    )
-    if claim is None and not joining and not may_bootstrap(state, member) and not state.record.restoring:
-        yield Blocker(action, BlockReason.DATA_LOST, f"claim {member} is gone, so this member's data is lost. {out}")
-    elif pod is not None and pod.problem is not None and pod.problem.cause in {Cause.DATA_LOST, Cause.DATA_CORRUPTED}:
-        yield Blocker(action, _REASON[pod.problem.cause], f"{pod.problem.message}. {out}")
-    elif claim is not None and claim.problem is not None and not _suffices(state, claim):
-        # If a claim can't be bound, its Pod can't be scheduled either. The claim has the cause.
-        what = f"expand {member}" if claim.expanding else action
-        yield Blocker(what, _REASON[claim.problem.cause], f"claim {member}: {claim.problem.message}")
-    elif pod is not None and pod.problem is not None:
-        yield Blocker(action, _REASON[pod.problem.cause], pod.problem.message)
-    elif pod is not None and (text := not_ready_reason(state, pod)):
-        message = f"etcd is ready, but its Pod isn't: {text}"
-        yield Blocker(f"let clients reach {member}", BlockReason.INJECTED, message)
-    if claim is not None and claim.meta.deleting and state.record.bootstrapped:
-        message = (
-            f"claim {member} is being deleted, and its data will be lost when the Pod stops. If no other member has "
-            "the data, save it now"
-        )
-        yield Blocker(f"preserve data of {member}", BlockReason.DATA_LOST, message)

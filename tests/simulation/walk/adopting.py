@@ -11,7 +11,7 @@ from tests.simulation.kubernetes import merged
 from tests.simulation.scenario import NAMESPACE
 from tests.simulation.source import Source
 from tests.simulation.triggers import at_once
-from tests.simulation.walk import objects, requests
+from tests.simulation.walk import objects, requests, truth
 from tests.simulation.walk.actions import action
 
 SOURCES = {
@@ -118,6 +118,16 @@ def _repair_source(world):
     return True
 
 
+def _remove_damaged(world):
+    known = actual_state(world)
+    damaged = {*truth.damaged(world), *(name for name, volume in truth.volumes(world).items() if volume.is_damaged)}
+    name = min(damaged & known.names, default=None)
+    if name is None or not known.agreed:
+        return False
+    world.apply_event(events.etcdctl(f"member remove {name}", lambda _: Remove(known.members[name].id), when=at_once))
+    return True
+
+
 def give_up_source(cluster):
     """Stop the old members for good, and create the EtcdCluster again without `bootstrap.adopt`."""
     world = cluster.world
@@ -139,8 +149,9 @@ def decide(cluster):
         return _repair_source(cluster.world)
     if adoptions.phase(cluster.world) == "Checking" and cluster.deleted_spec and cluster.reasons - _FOR_RECOVER:
         return _after_deletion(cluster)
+    differs = "etcdctl endpoint hashkv" in str(cluster.blockers)
     if adoptions.phase(cluster.world) not in {"Joining", "Holding"}:
-        return False
-    if BlockReason.SOURCE_CHANGED in cluster.reasons:
+        return differs and _remove_damaged(cluster.world)
+    if differs or BlockReason.SOURCE_CHANGED in cluster.reasons:
         return _ask(cluster, "Cancel")
     return cluster.world.status["adoption"].get("next", {}).get("action") == "Finish" and cluster.do("stage", "Finish")
