@@ -130,6 +130,7 @@ def _objection(history: History, best: Copy, own: list[Copy]) -> str:
     """Return why it isn't known that `best` is what a user wants; empty if it is."""
     if best.state is not None and best.state in {DataState.DISPUTED, DataState.UNVERIFIED}:
         return best.state.meaning
-    has_left = best.medium is Medium.VOLUME and bool(history.voters) and best.name not in history.voters
-    is_old = best.state in {DataState.OUTDATED, DataState.REMOVED} or has_left
-    return "it is older than the damaged data" if is_old and any(it.state is DataState.DAMAGED for it in own) else ""
+    is_no_voter = best.medium is Medium.VOLUME and bool(history.voters) and best.name not in history.voters
+    is_old = best.state in {DataState.OUTDATED, DataState.REMOVED} or is_no_voter
+    has_damaged = any(it.state is DataState.DAMAGED for it in own)
+    return "it may be older than the damaged data" if is_old and has_damaged else ""

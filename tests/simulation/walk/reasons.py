@@ -83,6 +83,8 @@ def _has_no_usable_volume(cluster, blocker):
     bad = {*world.history.removed, *witness.put_back, *world.lineage.asked[world.lineage.running].skip_volumes}
     wanted = (volume for name, volume in found.items() if source.claim_name in (None, name) and name not in bad)
     is_unclear = bool(witness.put_back) or (_was_damaged(world) and not witness.known_damaged)
+    if "may be older than the damaged data" in blocker["message"]:
+        is_unclear |= _was_damaged(world) and all(found[name].is_damaged for name in found.keys() & {*world.members})
     if "skipStore" in blocker["message"]:
         stream, chosen = world.nodes.store.stream, found.get(world.record.in_place.other.restore.volume.claim)
         is_newer = stream is not None and (chosen is None or {*stream.keys} - chosen.writes)
