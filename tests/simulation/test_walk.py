@@ -98,6 +98,31 @@ def test_no_pod_waits_to_mark_a_volume_of_a_deleted_node():
     assert not run(History({"pace": 6}, (("backup",), *restore, ("nodes forbidden",), ("wait", 8)))).failure
 
 
+def test_a_waiting_backup_is_not_taken_while_the_next_restore_starts_its_members():
+    restore = (("stream", True), ("settle",), ("lose", 0), ("lose", 1), ("settle",), ("restore", "printed"))
+    assert not run(History({}, (*restore, ("wait", 20), ("wait", 6), ("lose", 1)))).failure
+
+
+def test_a_slow_operator_rests_between_its_attempts_to_read_a_store():
+    stores = (("backup",), ("stream", True), ("second store", True), ("settle",), ("backup", "offsite"), ("wait", 2))
+    loss = (("store down",), ("lose", 0), ("lose", 1), ("lose", 2), ("settle",), ("restore", "fromNewest"), ("settle",))
+    assert not run(History({"pace": 6}, (*stores, *loss))).failure
+
+
+def test_a_restore_asks_before_it_takes_a_learner_instead_of_damaged_voters():
+    repair = (("backup",), ("wait", 1), ("damage", "leader"), ("storage", "fast"), ("wait", 25))
+    result = run(History({"pace": 6}, (*repair, ("lose", 0), ("lose", 1), ("settle",), ("restore", "printed"))))
+    assert not result.failure
+    assert "may be older than the damaged data" in str(result.log)
+
+
+@pytest.mark.parametrize(("steps", "way_out"), [((), "member remove"), ((("pod", 0),), "cancelling")])
+def test_there_is_a_way_out_if_members_find_different_data_during_an_adoption(steps, way_out):
+    result = run(History({"adopts": "simple tokens", "replicas": 5}, (("settle",), ("damage", 1), *steps)))
+    assert not result.failure
+    assert way_out in str(result.log)
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

@@ -484,7 +484,8 @@ class World:
         if self.etcd.source is not None:
             source.advance(self)
         self.etcd.settle()
-        take_backups(self.server, self.etcd)
+        if "inPlace" not in self.status or not self.record.is_fenced:  # no Job starts or reaches the restored members
+            take_backups(self.server, self.etcd)
         self._write_next_key()
         restore_invariants.check_always(self)
         adoption_invariants.check_always(self)

@@ -150,7 +150,8 @@ class Cluster:
                 return
             for _ in range(self.setup.pace - 1):
                 pods = world.server.list(Kind.POD)
-                if not world.unchanged_ticks and any(_is_changing(pod) for pod in pods):
+                awaits_retry = any(is_of_restore(pod) and pod["status"].get("phase") == "Failed" for pod in pods)
+                if not world.unchanged_ticks and not awaits_retry and any(_is_changing(pod) for pod in pods):
                     world.tick_without_operator()
 
     def until(self, holds):
