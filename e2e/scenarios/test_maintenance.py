@@ -20,6 +20,7 @@ from e2e.support.maintenance import (
     defragmented,
     fill,
     is_replaced,
+    last_round,
     request_defragmentation,
 )
 from e2e.support.service import service
@@ -47,6 +48,22 @@ def test_an_annotation_defragments_each_member_while_clients_write(cluster, orde
     assert max(_sizes(orders)) < 2 * MI
     assert orders.members() == members
     assert all(USUAL.items() <= pod["metadata"]["annotations"].items() for pod in orders.pods())
+
+
+def test_a_member_whose_defragmentation_fails_serves_its_data_again(cluster, orders):
+    orders.apply(replicas=1).becomes_healthy()
+    (member,) = orders.members()
+    fill(orders, keys=1, writes=20)
+    compact_all(orders)
+    with Volume.of(cluster, orders.kube, orders.claim(member)).irreplaceable_database():
+        request_defragmentation(orders)
+        assert "resource busy" in eventually(lambda: last_round(orders)["failure"])
+        orders.becomes_healthy()
+        with orders.etcd() as etcd:
+            assert etcd.get("large-0") == VALUE
+    failed = last_round(orders)
+    request_defragmentation(orders)
+    assert defragmented(orders, after=failed)["freedBytes"] > 8 * MI
 
 
 def test_a_full_database_is_repaired_and_live_data_needs_a_larger_quota(orders):

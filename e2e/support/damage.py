@@ -89,6 +89,15 @@ class Volume:
         """Replace etcd's data with the copy. No member may run on the volume."""
         self._run("rm --recursive data; mv earlier data")
 
+    @contextmanager
+    def irreplaceable_database(self) -> Iterator[None]:
+        """Make the database a mount point for new containers. They can write to it, but not rename a file over it."""
+        self._run("mount --bind data/member/snap/db data/member/snap/db")
+        try:
+            yield
+        finally:
+            self._run("umount data/member/snap/db")
+
     def checksums(self) -> str:
         """Return the SHA-256 of each file of the log, the snapshots and the database."""
         return self._run("find data/member/ -type f | sort | xargs sha256sum")

@@ -128,6 +128,7 @@ def heal(cluster):
         event(when=at_once).do(world)
     world.etcd.woken = world.etcd.unhashable = world.server.forbidden = frozenset()
     world.server.limits, world.server.policy_until = {}, None
+    world.etcd.databases = {uid: replace(each, can_defragment=True) for uid, each in world.etcd.databases.items()}
     world.nodes.store = replace(world.nodes.store, available=True).changed(SECOND, available=True)
     for pod in world.server.list(Kind.POD):
         if injections.CRASHING[1] in pod["spec"]["containers"]:
@@ -235,13 +236,18 @@ def clock_back(cluster, count):
     return True
 
 
-@action("fragmented", "history", "keys", weight=3)
+@action("fragmented", "history", "keys", "no room", weight=3)
 def grow(cluster, kind):
-    """All databases become fragmented, or reach a quota of 1Gi with old revisions or with keys."""
+    """All databases become fragmented, or reach a quota of 1Gi with old revisions or with keys.
+
+    With "no room", they become fragmented, and a defragmentation fails until the faults end.
+    """
     world, etcd = cluster.world, cluster.world.etcd
     if not actual_state(world).agreed or not world.record.accepts_clients or world.record.is_fenced or etcd.alarms:
         return False
     size = {"fragmented": maintenance.FRAGMENTED, "history": maintenance.FULL_OF_HISTORY}.get(kind)
+    if kind == "no room":
+        size = replace(maintenance.FRAGMENTED, can_defragment=False)
     for process in etcd.processes.values():
         etcd.set_database(process, replace(size or maintenance.FULL_OF_KEYS, flaw=etcd.database(process).flaw))
     if any(etcd.database(process).size > process.quota for process in etcd.processes.values()):

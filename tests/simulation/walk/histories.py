@@ -53,6 +53,7 @@ PROCESSES = (
     ({"version": "3.5"}, [("version", "3.6"), ("settle",), ("version", "3.7")], 15),
     ({"maintenance": "on"}, [("grow", "history")], 20),
     ({"maintenance": "on"}, [("grow", "fragmented"), ("defragment",)], 20),
+    ({}, [("grow", "no room"), ("defragment",)], 10),
     ({"maintenance": "on"}, [("damage", 1), ("alarm",)], 10),
     ({"maintenance": "off"}, [("damage", 1), ("alarm",), ("wait", 2), ("disarm",)], 3),
     (_NO_REPAIR, [("damage", 1), ("alarm",), ("settle",), ("restore", 0)], 25),
