@@ -66,7 +66,7 @@ def findings(health: Health) -> list[Finding]:
             f"a move has created {health.name}, but hasn't started its restore. Resuming it restores nothing. If "
             "`kubectl etcd move` has ended, run it again at the source"
         )
-        return [Finding("MoveUnfinished", words, urgent=True, commands=())]
+        return [_health_finding("MoveUnfinished", words, commands=())]
     blocked = [
         _known(each["reason"], blocker_text(each["action"], each["message"]), urgent=True)
         for each in health.status.get("plan", {}).get("blocked", ())
