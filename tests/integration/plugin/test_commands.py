@@ -24,7 +24,7 @@ OLD = "status may be stale"
         ("status", "NEEDS YOU"),
         ("why orders", "OperatorDown"),
         ("events orders", "HasQuorum=True"),
-        ("backups orders", "possibly all writes after 2026-12-26T02:00:00Z"),
+        ("backups orders", "Restoring night would lose possibly all writes after 2026-12-26T02:00:00Z"),
         ("backup orders --ttl 24h", "created"),
         ("restore orders", "restore orders --from-backup -n"),
         ("defragment orders", "requested"),

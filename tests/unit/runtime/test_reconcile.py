@@ -14,6 +14,8 @@ import pytest
 from etcd_operator.controllers.cluster import ClusterReconciler
 from etcd_operator.etcd.errors import Refusal, RefusedError
 from etcd_operator.kube.errors import AlreadyExists, Conflict, NotFound, Refused, ServerFailed, Unreachable
+from etcd_operator.plan.model import Create
+from etcd_operator.plan.planner import plan
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.ownership import SERVING
 from etcd_operator.resources.services import client_service
@@ -289,6 +291,18 @@ async def test_a_rejected_step_is_reported_with_the_message_of_kubernetes(stand:
     assert blocked["status"] == "True"
     actions = {block["action"] for block in stand.status["plan"]["blocked"]}
     assert {f"create PersistentVolumeClaim {name}" for name in stand.members} <= actions
+
+
+@pytest.mark.parametrize("optional", [False, True])
+async def test_a_rejected_step_blocks_nothing_if_it_only_saves_time(stand, monkeypatch, optional):
+    step = Create(Kind.CLAIM, "early", {"metadata": {"name": "early"}}, "it is needed later", optional=optional)
+    monkeypatch.setattr(
+        "etcd_operator.controllers.cluster.plan", lambda *args, **kwargs: replace(plan(*args, **kwargs), steps=(step,))
+    )
+    stand.kube.faults["create", "PersistentVolumeClaim", None] = Refused(QUOTA, code=403)
+    await stand.reconcile(3)
+    assert stand.kube.calls.count(("create", "PersistentVolumeClaim", "early")) == 1
+    assert stand.blocked() == ([] if optional else [("RejectedByKubernetes", QUOTA)])
 
 
 async def test_a_rejected_step_does_not_stop_other_steps(stand: Harness) -> None:
