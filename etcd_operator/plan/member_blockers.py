@@ -32,6 +32,12 @@ _REASON = {
 }
 
 
+_DIFFERS_AS_GUEST = (
+    ". Any member may be the damaged one, and the operator doesn't repair data during an adoption. Delete no claim. "
+    "Compare the running members with etcdctl endpoint hashkv, and continue with the runbook Crashing"
+)
+
+
 def member_blockers(state: ClusterState) -> Iterator[Blocker]:
     """Yield the problems of all members that should be running."""
     leaving = state.record.removing
@@ -66,7 +72,7 @@ def _of_member(state: ClusterState, member: str) -> Iterator[Blocker]:
         what = f"expand {member}" if claim.expanding else action
         yield Blocker(what, _REASON[claim.problem.cause], f"claim {member}: {claim.problem.message}")
     elif pod is not None and pod.problem is not None:
-        advice = _after_initial_check(state) if pod.fails_initial_check else ""
+        advice = _DIFFERS_AS_GUEST if pod.fails_initial_check and state.record.is_guest else ""
         yield Blocker(action, _REASON[pod.problem.cause], pod.problem.message + advice)
     elif pod is not None and (text := not_ready_reason(state, pod)):
         message = f"etcd is ready, but its Pod isn't: {text}"
@@ -77,16 +83,3 @@ def _of_member(state: ClusterState, member: str) -> Iterator[Blocker]:
             "the data, save it now"
         )
         yield Blocker(f"preserve data of {member}", BlockReason.DATA_LOST, message)
-
-
-def _after_initial_check(state: ClusterState) -> str:
-    """Return what a user has to do if etcd finds different data; empty if the operator compares the hashes itself."""
-    adoption = state.record.adoption
-    if adoption is None or not adoption.is_guest or adoption.is_cancelled:
-        return ""
-    way = (
-        "Set bootstrap.adopt.stage to Cancel, and compare the old members with etcdctl endpoint hashkv"
-        if adoption.is_undecided
-        else "Run etcdctl endpoint hashkv for all members, decide which data is right, and remove the damaged one"
-    )
-    return f". Any member may have damaged data, which the operator doesn't repair during an adoption. {way}"

@@ -124,6 +124,9 @@ def _remove_damaged(world):
     name = min(damaged & known.names, default=None)
     if name is None or not known.agreed:
         return False
+    if name in world.etcd.source.names:
+        source.stop(world, name)
+        return True
     world.apply_event(events.etcdctl(f"member remove {name}", lambda _: Remove(known.members[name].id), when=at_once))
     return True
 

@@ -150,8 +150,10 @@ class Cluster:
                 return
             for _ in range(self.setup.pace - 1):
                 pods = world.server.list(Kind.POD)
-                awaits_retry = any(is_of_restore(pod) and pod["status"].get("phase") == "Failed" for pod in pods)
-                if not world.unchanged_ticks and not awaits_retry and any(_is_changing(pod) for pod in pods):
+                if any(is_of_restore(pod) and pod["status"].get("phase") == "Failed" for pod in pods):
+                    # Otherwise each tick would outlast the pause between two attempts.
+                    pods = [pod for pod in pods if pod["status"].get("phase") not in {"Failed", "Succeeded"}]
+                if not world.unchanged_ticks and any(_is_changing(pod) for pod in pods):
                     world.tick_without_operator()
 
     def until(self, holds):

@@ -84,7 +84,8 @@ def _has_no_usable_volume(cluster, blocker):
     wanted = (volume for name, volume in found.items() if source.claim_name in (None, name) and name not in bad)
     is_unclear = bool(witness.put_back) or (_was_damaged(world) and not witness.known_damaged)
     if "may be older than the damaged data" in blocker["message"]:
-        is_unclear |= _was_damaged(world) and all(found[name].is_damaged for name in found.keys() & {*world.members})
+        damaged = {name for name, volume in found.items() if volume.is_damaged}
+        is_unclear |= bool(damaged) and found.keys() & {*world.members} <= damaged
     if "skipStore" in blocker["message"]:
         stream, chosen = world.nodes.store.stream, found.get(world.record.in_place.other.restore.volume.claim)
         is_newer = stream is not None and (chosen is None or {*stream.keys} - chosen.writes)
