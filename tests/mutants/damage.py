@@ -34,6 +34,7 @@ ALL = (
         ("a damaged member is replaced only if the spec allows it", " and state.spec.maintenance.replace_corrupt", ""),
         ("a claim remembers that its member is damaged", "}) | _saved_as(state, DataState.DAMAGED)", "})"),
         ("a member that may have the only right data isn't removed", " and not may_be_needed", ""),
+        ("an earlier repair clears no member that is disputed now", " - _saved_as(state, DataState.DISPUTED)", ""),
     ),
     *mutations(
         "plan/facts/hashes.py",

@@ -93,6 +93,8 @@ def is_expendable(state: ClusterState, member: str, cause: RemovalCause) -> bool
     """
     hashes, membership = state.record.maintenance.hashes, state.membership
     right = {name for group in hashes.groups if hashes.damaged for name in group} - outvoted(state)
+    if hashes.repaired_at is not None and not hashes.groups:  # only a member that missed the repair is still disputed
+        right = {*hashes.compared} - _saved_as(state, DataState.DISPUTED) - outvoted(state)
     has_other_copy = membership is not None and not right.isdisjoint(membership.serving - {member})
     may_be_needed = (
         Emergency.DATA_DIFFERS in emergencies(state) and member not in outvoted(state) and not has_other_copy

@@ -8,7 +8,7 @@ import pytest
 from etcd_operator.observation import Cause, Problem
 from etcd_operator.observation.findings import Comparison
 from etcd_operator.plan.disruptions import disruptions
-from etcd_operator.plan.facts.corruption import outvoted, trusted_majority
+from etcd_operator.plan.facts.corruption import is_expendable, outvoted, trusted_majority
 from etcd_operator.plan.model import CompareHashes, Remove
 from etcd_operator.record import PendingCleanup, Removal, RemovalCause
 from etcd_operator.record.maintenance import HashCheck
@@ -188,6 +188,16 @@ def test_a_member_on_a_lost_node_is_removed_unless_it_may_have_the_only_right_da
     assert (
         any(isinstance(step, Remove) for plan in disruptions(cluster_state(observed)) for step in plan.steps) is removes
     )
+
+
+@pytest.mark.parametrize(
+    ("repaired_at", "disputed", "removes"), [(NOW, (C,), True), (NOW, (A, B, C), False), (None, (C,), False)]
+)
+def test_a_disputed_member_on_a_lost_node_is_removed_once_a_repair_has_cleared_others(repaired_at, disputed, removes):
+    observed = not_responding(recorded(CALM, hashes=replace(AGREED, compared=(A, B), repaired_at=repaired_at)), C)
+    for name in disputed:
+        observed = with_state(observed, name, "Disputed")
+    assert is_expendable(cluster_state(observed), C, RemovalCause.NODE_LOST) is removes
 
 
 QUIET = replace(DIFFER, during_alarm=False)
