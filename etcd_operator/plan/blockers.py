@@ -30,6 +30,7 @@ from etcd_operator.plan.facts.volumes import volume_mismatch
 from etcd_operator.plan.facts.window import window_blockers
 from etcd_operator.plan.member_blockers import member_blockers
 from etcd_operator.plan.model import Blocker
+from etcd_operator.resources.data_state import NEVER_REJOINS, state_in
 from etcd_operator.resources.names import member_of
 from etcd_operator.resources.quantity import quantity
 from etcd_operator.resources.tuning import too_small_for_quota, tuning
@@ -153,7 +154,9 @@ def _former_member(state: ClusterState, membership: Membership) -> Blocker | Non
     """Report a voter that the operator had removed, and that an accepted rollback has brought back to etcd's list."""
     for entry in membership.unmanaged:
         name = member_of(state.identity, entry.peer_urls)
-        if name is not None and name not in state.observed.pods and state.record.rollback is not None:
+        claim = state.observed.claims.get(name or "")
+        is_marked = claim is not None and state_in(claim.meta.annotations) in NEVER_REJOINS
+        if name is not None and name not in state.observed.pods and (is_marked or state.record.rollback is not None):
             message = (
                 f"the rollback has brought {name} back to etcd's member list, although it had been removed. Don't "
                 "start this member, because its data may be damaged or newer than the cluster's. Remove it again "

@@ -45,6 +45,10 @@ ALL = (
         ("a store that doesn't answer isn't empty", "error_reason == ErrorReason.NOT_FOUND:", "error_reason:"),
         ("writes that were given up aren't newer", " or is_given_up(", " or False and is_given_up("),
     ),
+    *mutations(
+        "../plugin/kubectl_etcd/commands/recover.py",
+        ("recover records no former member", " if state not in NEVER_REJOINS", ""),
+    ),
     *mutations("plan/rollback.py", ("no member starts on a copied volume", "if state.record.copied:", "if False:")),
     *mutations(
         "plan/facts/data_state.py",

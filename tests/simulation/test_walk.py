@@ -123,6 +123,21 @@ def test_there_is_a_way_out_if_members_find_different_data_during_an_adoption(st
     assert way_out in str(result.log)
 
 
+def test_a_member_that_missed_a_repair_is_replaced_if_its_node_is_gone():
+    steps = (("wait", 1), ("damage", "follower"), ("hours", 2), ("wait", 1), ("node deleted", 0), ("node off", 2))
+    result = run(History({"replicas": 5, "pace": 3}, steps))
+    assert not result.failure
+    assert "delete PersistentVolumeClaim" not in str(result.log)
+
+
+@pytest.mark.parametrize("removal", [(("damage", 2), ("alarm",)), (("when scaled", "Retain"), ("replace member", 2))])
+@pytest.mark.parametrize("decision", [(), (("accept",), ("settle",))])
+def test_recover_starts_no_former_member_that_a_rollback_has_listed_again(removal, decision):
+    rollback = (("copy",), ("wait", 1), *removal, ("settle",), ("put back", 2), ("settle",), ("others start",))
+    steps = (*rollback, ("wait", 6), *decision, ("status lost",), ("settle",), ("run recover",))
+    assert not run(History({"pace": 3, "accepts_loss": True}, steps)).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

@@ -13,8 +13,10 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.versions import running_version
+from etcd_operator.observe import parse
 from etcd_operator.record.adoption import OldMember
 from etcd_operator.recovery.loss import Certainty
+from etcd_operator.resources.data_state import NEVER_REJOINS, state_in
 from etcd_operator.resources.ownership import CLUSTER, CLUSTER_UID, RECOVERING
 from kubectl_etcd import interruption
 from kubectl_etcd.cluster import clusters, etcdctl, orphans, probe
@@ -181,12 +183,14 @@ def _member_list(kube: Kube, health: Health, serving: list[str]) -> Json:
 
 
 def _listed(answer: Json, objects: Objects, version: str) -> Members:
-    """Members without objects of this cluster are left out. The operator reports them as unmanaged."""
-    known = {*objects.of_members("secrets"), *objects.of_members("pods"), *objects.of_members(CLAIMS)}
+    """Former members, and those without objects of this cluster, are left out. The operator reports them."""
+    states = {name: state_in(parse.meta(each).annotations) for name, each in objects.of_members(CLAIMS).items()}
+    known = {*objects.of_members("secrets"), *objects.of_members("pods")}
+    known |= {name for name, state in states.items() if state not in NEVER_REJOINS}
     named = {each["peerURLs"][0].partition("://")[2].partition(".")[0]: each for each in answer["members"]}
     learners = sorted(name for name in known & named.keys() if named[name].get("isLearner"))
     voters = sorted(known & named.keys() - {*learners})
-    ours = {named[name]["ID"] for name in (*voters, *learners)}
+    ours = {named[name]["ID"] for name in named.keys() & {*known, *states}}
     rest = sorted((each for each in answer["members"] if each["ID"] not in ours), key=lambda each: each.get("name", ""))
     others = [OldMember(each["ID"], each["name"]) for each in rest if each.get("name") and not each.get("isLearner")]
     return Members(hex_id(answer["header"]["cluster_id"]), voters, learners, version, serve=True, others=others)

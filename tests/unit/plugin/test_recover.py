@@ -4,9 +4,10 @@ import pytest
 
 from etcd_operator.api.network import PolicySettings
 from etcd_operator.resources.names import Identity
-from etcd_operator.resources.ownership import CLUSTER, CLUSTER_UID, USER
+from etcd_operator.resources.ownership import CLUSTER, CLUSTER_UID, DATA_STATE, USER
 from etcd_operator.resources.policies import network_policies
 from kubectl_etcd.cluster import orphans
+from kubectl_etcd.commands.recover import _listed
 from kubectl_etcd.errors import PluginError
 from tests.unit.fakes import apply_merge_patch
 from tests.unit.plugin.recorded import UID, FakeKube, objects
@@ -67,3 +68,14 @@ def test_objects_that_may_be_of_another_cluster_are_not_taken(change, message):
     resources["secrets"][0]["metadata"] |= change
     with pytest.raises(PluginError, match=message):
         orphans.read(FakeKube(**resources), cluster)
+
+
+@pytest.mark.parametrize("state", ["", "Outdated", "Damaged", "MayBeNewer", "Superseded"])
+def test_a_listed_member_that_has_only_a_claim_is_recorded_unless_its_data_must_stay_out(state):
+    cluster, resources = restored()
+    about = resources[orphans.CLAIMS][0]["metadata"]
+    about["annotations"] = {DATA_STATE: state}
+    member = {"ID": 1, "name": about["name"], "peerURLs": [f"https://{about['name']}.shop.svc:2380"]}
+    answer = {"header": {"cluster_id": 1}, "members": [member]}
+    found = _listed(answer, orphans.read(FakeKube(**resources), cluster), "3.6.18")
+    assert (found.voters, found.others) == ([about["name"]] if state in {"", "Outdated"} else [], [])
