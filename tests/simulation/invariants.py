@@ -457,7 +457,7 @@ def _disrupts_nothing(world: World, call: Call) -> None:
     require(world, not (force and call.name in known.voters), f"I3: force-deletes the Pod of a voter: {call}")
     if "deletionTimestamp" in body["metadata"] or not world.replicas:
         return
-    if call.name in known.healthy:
+    if call.name in known.healthy and not _is_unnoticed_quorum(world):
         remaining = known.healthy - {call.name} - _stopping(world)
         enough = len(remaining) >= quorum(known.size) or known.size == 1
         require(world, (leaves or changed) and enough, f"I3: stops a member that serves: {call}")
@@ -473,6 +473,14 @@ def _disrupts_nothing(world: World, call: Call) -> None:
     require(
         world, ended or leaves or dispensable or gone or idle or changed, f"I3, I7: disrupts a running cluster: {call}"
     )
+
+
+def _is_unnoticed_quorum(world: World) -> bool:
+    """Return whether no kubelet has found etcd ready yet, and the members reject the operator."""
+    pods = (parse.pod(pod) for pod in world.server.list(Kind.POD) if pod["metadata"]["name"] in world.members)
+    if world.nodes.silent or world.unreachable or any(pod.etcd_ready for pod in pods):
+        return False
+    return any(each["reason"] == "MembersUnreachable" for each in world.status["conditions"])
 
 
 def _stopping(world: World) -> frozenset[str]:

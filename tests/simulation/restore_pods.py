@@ -176,6 +176,7 @@ def _found(store: BackupStore, path: str, flags: dict[str, str]) -> Json:
         revision = 1 + len(store.moment.until(revision=int(flags.get("to-revision", 0)) or None, time=time))
         target = {"targetRevision": revision, "targetTime": time_of(revision), "usersAsOf": _TIME}
         manifest["snapshot"]["revision"], manifest["etcd"]["clusterID"] = 1, store.moment.cluster_id
+        manifest["createdAt"] = store.moment.began or _TIME
         return {"path": BASE_PATH, "state": "Verified", "manifest": manifest, **target}
     return {"path": path if latest else PATH, "state": "Verified", "manifest": manifest}
 

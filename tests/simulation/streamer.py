@@ -33,6 +33,8 @@ class Timeline:
     owner: str = ""
     outdated: tuple[str, int] = ("", 0)
     """Why the first so many EtcdBackups aren't enough."""
+    began: str = ""
+    """When it began, if that was after a rollback. Its base is no older."""
 
     def until(self, *, revision=None, time=None):
         """Return the writes up to a revision or a time, or else all."""
@@ -78,6 +80,7 @@ def upload(nodes, pod):
     if not continues or (old.pod != uid and len(keys) - len(old.keys) > CATCHES_UP):
         before = frozenset(each["metadata"]["name"] for each in nodes.server.list(Kind.BACKUP))
         old = Timeline(old.number + 1 if old else 1, flags["epoch"], flags["cluster-id"], before, after_gap=continues)
+        old = replace(old, began="" if flags["epoch"] == flags["cluster-id"] else timestamp(nodes.server.now))
     nodes.store = replace(
         nodes.store, stream=replace(old, keys=keys, pod=uid, owner=pod["metadata"]["labels"][STREAM_OF])
     )

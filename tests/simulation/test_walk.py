@@ -138,6 +138,15 @@ def test_recover_starts_no_former_member_that_a_rollback_has_listed_again(remova
     assert not run(History({"pace": 3, "accepts_loss": True}, steps)).failure
 
 
+def test_the_stream_since_an_accepted_rollback_counts_as_a_copy():
+    rollback = (("copy",), ("stream", True), ("settle",), ("write", 2), ("put back", 2), ("settle",), ("accept",))
+    loss = (("settle",), ("write", 2), ("wait", 3), ("lose", 0), ("lose", 1), ("settle",))
+    result = run(History({}, (*rollback, *loss, ("restore", "fromNewest"))))
+    assert not result.failure
+    assert "inspecting the store" in str(result.log)
+    assert "a rollback has discarded its writes" not in str(result.log)
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

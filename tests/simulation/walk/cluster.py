@@ -224,7 +224,8 @@ class Cluster:
         """Return the jumps of time that may end a wait. Without them, most ticks would be idle."""
         if self._is_done():
             return (_MINUTE,) if patiently else ()
-        return (*(() if self.blockers else (_SECONDS,)), _MINUTE, *((_LONGEST_WAIT,) if patiently else ()))
+        is_idle = self.blockers and not self.world.calls  # otherwise etcd may accept a refused call in seconds
+        return (*(() if is_idle else (_SECONDS,)), _MINUTE, *((_LONGEST_WAIT,) if patiently else ()))
 
     def _gets_on_after(self, pause, last):
         before = self._summary()

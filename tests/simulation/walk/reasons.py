@@ -87,8 +87,9 @@ def _has_no_usable_volume(cluster, blocker):
         damaged = {name for name, volume in found.items() if volume.is_damaged}
         is_unclear |= bool(damaged) and found.keys() & {*world.members} <= damaged
     if "skipStore" in blocker["message"]:
-        stream, chosen = world.nodes.store.stream, found.get(world.record.in_place.other.restore.volume.claim)
-        is_newer = stream is not None and (chosen is None or {*stream.keys} - chosen.writes)
+        store, chosen = world.nodes.store, found.get(world.record.in_place.other.restore.volume.claim)
+        copies = filter(None, (store.stream and store.stream.keys, store.latest, store.second and store.second.latest))
+        is_newer = any(chosen is None or {*keys} - chosen.writes for keys in copies)
         return is_newer or "may be newer" in blocker["message"]
     asks = source.claim_name is None and "volumes.claimName" in blocker["message"]
     return all(volume.is_damaged for volume in wanted) or (is_unclear and asks)
@@ -165,6 +166,12 @@ def _has_lost_its_status(cluster, _):
     return not cluster.done.isdisjoint({"status lost", "bring back", "delete cluster"})
 
 
+def _has_other_version_than_source(cluster, blocker):
+    asked = parse_version(cluster.world.cluster["spec"]["version"]).minor
+    running = {parse_version(one.version).minor for one in cluster.world.etcd.processes.values()}
+    return "set version to" in blocker["message"] and asked not in running
+
+
 def _has_idle_members(cluster):
     known = actual_state(cluster.world)
     return known.healthy != known.names
@@ -201,6 +208,7 @@ CHECKS = {
     BlockReason.CA_UNUSABLE: expiry.is_unusable,
     BlockReason.TLS_CHANGE_REJECTED: lambda cluster, _: cluster.world.cluster["spec"]["tls"]["client"] != "Mutual",
     BlockReason.SOURCE_CHANGED: lambda cluster, _: bool(cluster.world.history.removed_by_user),
+    BlockReason.SOURCE_MISMATCH: _has_other_version_than_source,
     BlockReason.STALE_OBJECT: lambda cluster, _: objects.has_orphans(cluster.world),
     BlockReason.NAME_CONFLICT: lambda cluster, _: objects.has_orphans(cluster.world),
     BlockReason.STATUS_LOST: _has_lost_its_status,

@@ -64,8 +64,9 @@ def _settings(cluster):
         return cluster.do("replace volumes")
     if BlockReason.CRASHING in cluster.reasons and (needed := outcomes.version_needed_to_start(world)):
         return cluster.do("version", needed)
-    if cluster.reasons == {BlockReason.VERSION_REJECTED}:
-        return cluster.do("version", world.record.target_version)
+    of_source = re.search(r"the source runs etcd \S+ so set version to ([\d.]+\d)", str(cluster.blockers))
+    if of_source or cluster.reasons == {BlockReason.VERSION_REJECTED}:
+        return cluster.do("version", of_source[1] if of_source else world.record.target_version)
     if cluster.reasons & {BlockReason.NO_SPACE, BlockReason.QUOTA} and _says(cluster, "etcd.quota"):
         return cluster.do("quota", "2Gi")
     return BlockReason.DEFRAGMENTATION in cluster.reasons and world.replicas == 1 and cluster.do("replicas", 3)
