@@ -46,7 +46,7 @@ _MEANINGS = {
 BY_HASH = frozenset({DataState.DAMAGED, DataState.DISPUTED})
 """The states that only a comparison of hashes sets and removes."""
 
-NEVER_REJOINS = frozenset({DataState.DAMAGED, DataState.MAY_BE_NEWER, DataState.SUPERSEDED})
+NEVER_REJOINS = BY_HASH | {DataState.MAY_BE_NEWER, DataState.SUPERSEDED}
 """A former member with such a volume stays out of the record, even if a rollback has put it back on etcd's list."""
 
 ONLY_IF_NAMED = BY_HASH | {DataState.UNVERIFIED, DataState.SUPERSEDED}

@@ -98,11 +98,7 @@ def _completed(world: World, lineage: Lineage) -> Lineage:
     elif spec.source.volumes is None:
         inherited = frozenset(world.nodes.store.named(spec.source.store_name).latest or ())
     else:
-        found = _surviving(world, spec)
-        # A user who names a volume from before a rollback has chosen that history over the store's.
-        if not (spec.source.volumes.claim_name and found & lineage.undone):
-            found |= _stored(world, spec)
-        inherited = earlier[hex_id(spec.source.volumes.cluster_id)] & found
+        inherited = earlier[hex_id(spec.source.volumes.cluster_id)] & (_surviving(world, spec) | _stored(world, spec))
     return replace(
         lineage,
         inherited=inherited,

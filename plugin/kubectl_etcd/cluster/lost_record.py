@@ -26,7 +26,9 @@ def marked(found: Evidence, cluster_id: str, state: DataState) -> dict[str, int]
     return {name: each.revision for name, each in verdicts.items() if each is not None and each.state is state}
 
 
-def rollback(found: Evidence, cluster_id: str, members: Sequence[str], now: datetime) -> Rollback | None:
+def rollback(
+    found: Evidence, cluster_id: str, members: Sequence[str], former: Sequence[str], now: datetime
+) -> Rollback | None:
     """Return the rollback that the claims show, or else the last accepted one; None if there is no trace of either."""
     seen = found.seen if found.seen and found.seen.cluster_id == int(cluster_id, 16) else None
     newer = marked(found, cluster_id, DataState.MAY_BE_NEWER)
@@ -35,9 +37,11 @@ def rollback(found: Evidence, cluster_id: str, members: Sequence[str], now: date
         old = max((newer | behind).values())
         expected, member = (seen.revision, seen.member) if seen and seen.revision > old else (old + 1, "a member")
         return Rollback(expected, member, old, now, tuple(behind), tuple(name for name in newer if name in members))
-    held = tuple(name for name in marked(found, cluster_id, DataState.SUPERSEDED) if name in members)
-    accepted = accepted_rollback(found, cluster_id)
-    return replace(accepted or Rollback(0, "a member", 0, now, accepted_at=now), held=held) if held else accepted
+    superseded, accepted = marked(found, cluster_id, DataState.SUPERSEDED), accepted_rollback(found, cluster_id)
+    if superseded.keys().isdisjoint((*members, *former)):
+        return accepted
+    held = tuple(name for name in superseded if name in members)
+    return replace(accepted or Rollback(0, "a member", 0, now, accepted_at=now), held=held)
 
 
 def former_clusters(found: Evidence, cluster_id: str, version: str) -> tuple[Replaced, ...]:

@@ -193,7 +193,8 @@ def _listed(answer: Json, objects: Objects, version: str) -> Members:
     ours = {named[name]["ID"] for name in named.keys() & {*known, *states}}
     rest = sorted((each for each in answer["members"] if each["ID"] not in ours), key=lambda each: each.get("name", ""))
     others = [OldMember(each["ID"], each["name"]) for each in rest if each.get("name") and not each.get("isLearner")]
-    return Members(hex_id(answer["header"]["cluster_id"]), voters, learners, version, serve=True, others=others)
+    cluster_id, former = hex_id(answer["header"]["cluster_id"]), tuple(sorted(named.keys() & states.keys() - known))
+    return Members(cluster_id, voters, learners, version, serve=True, others=others, former=former)
 
 
 def _describe(situation: Situation, recovery: Recovery) -> None:

@@ -62,7 +62,8 @@ if TYPE_CHECKING:
 class Members(NamedTuple):
     """What the status needs. `serve` is whether a quorum has confirmed it.
 
-    That quorum also names `others` that vote. `revisions` are those of the members that have answered.
+    That quorum also names `others` that vote, and `former` members that a rollback has brought back to its list.
+    `revisions` are those of the members that have answered.
     """
 
     cluster_id: str
@@ -72,6 +73,7 @@ class Members(NamedTuple):
     serve: bool
     others: list[OldMember] | None = None
     revisions: dict[str, int] | None = None
+    former: tuple[str, ...] = ()
 
 
 class Situation(NamedTuple):
@@ -208,7 +210,8 @@ def _record(objects: Objects, found: Evidence, members: Members, now: datetime) 
         restore=saved.restore if saved.accepts_clients else None,
         replaces=tuple(filter(None, dict.fromkeys((*saved.replaces, *uids)))),
         recovered=saved.recovered or bool(objects.old),
-        rollback=saved.rollback or lost_record.rollback(found, cluster_id, [*names, *members.learners], now),
+        rollback=saved.rollback
+        or lost_record.rollback(found, cluster_id, [*names, *members.learners], members.former, now),
         former_clusters=saved.former_clusters or lost_record.former_clusters(found, cluster_id, members.version),
         maintenance=replace(saved.maintenance, hashes=hashes),
         seal=lost_record.seal(found, cluster_id),

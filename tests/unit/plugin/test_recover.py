@@ -70,7 +70,7 @@ def test_objects_that_may_be_of_another_cluster_are_not_taken(change, message):
         orphans.read(FakeKube(**resources), cluster)
 
 
-@pytest.mark.parametrize("state", ["", "Outdated", "Damaged", "MayBeNewer", "Superseded"])
+@pytest.mark.parametrize("state", ["", "Outdated", "Damaged", "Disputed", "MayBeNewer", "Superseded"])
 def test_a_listed_member_that_has_only_a_claim_is_recorded_unless_its_data_must_stay_out(state):
     cluster, resources = restored()
     about = resources[orphans.CLAIMS][0]["metadata"]
@@ -79,3 +79,4 @@ def test_a_listed_member_that_has_only_a_claim_is_recorded_unless_its_data_must_
     answer = {"header": {"cluster_id": 1}, "members": [member]}
     found = _listed(answer, orphans.read(FakeKube(**resources), cluster), "3.6.18")
     assert (found.voters, found.others) == ([about["name"]] if state in {"", "Outdated"} else [], [])
+    assert [*found.voters, *found.former] == [about["name"]]

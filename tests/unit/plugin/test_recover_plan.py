@@ -168,3 +168,10 @@ def test_the_store_is_read_where_the_newest_backup_is_whatever_an_exported_statu
     namespace.cluster["status"] |= {"clusterID": CLUSTER_ID, "backup": {"continuous": {"last": {"epoch": CLUSTER_ID}}}}
     for backups, uid in (([], UID), ([a_backup("later", "11:00", 90, clusterUID="later")], "later")):
         assert namespace.recover("newest", backups=backups).source.spec["volumes"]["orNewer"]["path"].endswith(uid)
+
+
+def test_a_superseded_volume_that_etcd_still_lists_shows_an_accepted_rollback():
+    namespace = Namespace(uid=UID, imported=False).with_claim("old").marked("Superseded", "old")
+    record = record_of(namespace.recover(quorum=QUORUM._replace(former=("old",))))
+    assert record.accepted_rollback
+    assert "old" not in record.named
