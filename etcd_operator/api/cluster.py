@@ -252,6 +252,11 @@ class RestoreSettings:
         """Return `path`, or its default for the cluster with this name."""
         return self.path or f"{namespace}/{name}"
 
+    @property
+    def claim_advice(self) -> str:
+        """How to name a volume. The CRD accepts that only without a comparison with the store."""
+        return f"{self.advice('volumes.claimName')}, without volumes.orNewer"
+
     def advice(self, field: str) -> str:
         """Return how a user sets `field`, such as `path`. The source of an EtcdRestore can't be changed."""
         inside = "backup." if field in {"storeName", "path", "identitySecretName", "skipHashCheck", "target"} else ""

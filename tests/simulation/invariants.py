@@ -41,6 +41,7 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_operator import pki
 from etcd_operator.api.cluster import ClusterSpec
 from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
@@ -476,11 +477,12 @@ def _disrupts_nothing(world: World, call: Call) -> None:
 
 
 def _is_unnoticed_quorum(world: World) -> bool:
-    """Return whether no kubelet has found etcd ready yet, and the members reject the operator."""
+    """Return whether no kubelet has found etcd ready yet, and expired certificates lock the operator out."""
     pods = (parse.pod(pod) for pod in world.server.list(Kind.POD) if pod["metadata"]["name"] in world.members)
-    if world.nodes.silent or world.unreachable or any(pod.etcd_ready for pod in pods):
+    if world.nodes.silent or any(pod.etcd_ready for pod in pods):
         return False
-    return any(each["reason"] == "MembersUnreachable" for each in world.status["conditions"])
+    served = (world.etcd.files[one.pod].get("server.crt") for one in world.etcd.processes.values())
+    return all(text and pki.expires_at(pki.certificates(text)[0]) <= world.server.now for text in served)
 
 
 def _stopping(world: World) -> frozenset[str]:

@@ -258,7 +258,7 @@ def _failure(state: ClusterState, settings: RestoreSettings, pod: RestorePod) ->
         why = f"the volume of {recorded.volume.claim} can't be restored: {pod.error}"
         if pod.failed_container == REPLAY:
             why += ". If its data is from another minor version of etcd, set version to that version"
-        return f"{why}. To use another volume, {settings.advice('volumes.claimName')}"
+        return f"{why}. To use another volume, {settings.claim_advice}"
     if pod.failed_container in {RESTORE, DEFRAGMENT}:
         return (
             f"etcdutl failed on {recorded.path}: {pod.error}{_copy(state)}. If the backup is the cause, "

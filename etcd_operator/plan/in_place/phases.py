@@ -100,7 +100,7 @@ def _dispute(state: ClusterState, request: RestoreRequest) -> Blocker | None:
     undecided = found & {DataState.DISPUTED, DataState.UNVERIFIED}
     if not undecided or not found <= ONLY_IF_NAMED:
         return None
-    message = f"{min(filter(None, undecided)).meaning}. Choose a member, and {source.advice('volumes.claimName')}"
+    message = f"{min(filter(None, undecided)).meaning}. Choose a member, and {source.claim_advice}"
     return Blocker("", BlockReason.NO_USABLE_VOLUME, message)
 
 

@@ -93,7 +93,7 @@ def _of_volume(
 def _blocked(new: ClusterState, request: RestoreRequest, survey: Survey, message: str) -> Plan:
     source = request.spec.source
     if source.volumes and not source.volumes.claim_name and any(it.state in ONLY_IF_NAMED for it in survey.copies):
-        message += f". To use a volume anyway, {source.advice('volumes.claimName')}"
+        message += f". To use a volume anyway, {source.claim_advice}"
     blocker = Blocker(FIND_SOURCE, BlockReason.NO_USABLE_VOLUME, message)
     return Plan(Action.INSPECT_VOLUMES, message, new.record, blocked=(blocker,))
 

@@ -88,7 +88,9 @@ def _has_no_usable_volume(cluster, blocker):
         is_unclear |= bool(damaged) and found.keys() & {*world.members} <= damaged
     if "skipStore" in blocker["message"]:
         store, chosen = world.nodes.store, found.get(world.record.in_place.other.restore.volume.claim)
-        copies = filter(None, (store.stream and store.stream.keys, store.latest, store.second and store.second.latest))
+        given_up = world.lineage.undone if world.record.accepted_rollback else frozenset()
+        own = (each.latest for each in (store, store.second) if each and each.latest_of == hex_id(source.cluster_id))
+        copies = filter(None, (store.stream and store.stream.keys, *(it for it in own if given_up.isdisjoint(it))))
         is_newer = any(chosen is None or {*keys} - chosen.writes for keys in copies)
         return is_newer or "may be newer" in blocker["message"]
     asks = source.claim_name is None and "volumes.claimName" in blocker["message"]

@@ -99,6 +99,7 @@ def annotate(cluster, key, value):
 
 def apply_restore(cluster, spec):
     """Create and return an EtcdRestore with this spec, the defaults and a new name."""
+    assert not {"claimName", "orNewer"} <= spec.get("volumes", {}).keys(), "the CRD rejects this"
     defaults = {"paused": False, "stopFirst": False, "acceptCorrupt": False, "clusterName": NAME}
     body = {"metadata": {"name": f"restore-{cluster.next_number()}"}, "spec": defaults | spec}
     where = spec.get("backup", {}).get("target") or spec.get("volumes", {}).get("orNewer")

@@ -90,7 +90,8 @@ def _open_restore(cluster):
         if "set volumes.claimName" in message and claim and "claimName" not in body["spec"]["volumes"]:
             cluster.do("cancel")
             cluster.settle()
-            return requests.apply_restore(cluster, merged(body["spec"], {"volumes": {"claimName": claim[0]}}))
+            named = {"volumes": {"claimName": claim[0], "orNewer": None}, "skipStores": None}
+            return requests.apply_restore(cluster, merged(body["spec"], named))
         if '"skip' in message and cluster.do("skip"):
             return True
         if body["status"]["phase"] == "Pending" or body["status"].get("progress", "").startswith("blocked"):
