@@ -125,6 +125,7 @@ def test_a_rotated_ca_comes_back_after_a_failback_was_undone(source, plugin, the
     kube.apply(secret("backup-key", {"identity.txt": str(KEY)}), namespace=source.namespace)
     retired = EtcdUser(source, "cart").secret()
     plugin.run(*move, *there)
+    orders.change(storage={"whenDeleted": "Retain"})
     away.run("rotate-ca", "orders", "--wait")
     away.run("rotate-ca", "orders", "--confirm", "--wait")
     current = EtcdUser(streams(orders.becomes_healthy()), "cart").secret()
@@ -142,3 +143,9 @@ def test_a_rotated_ca_comes_back_after_a_failback_was_undone(source, plugin, the
     assert cart.secret()["ca.crt"] == current["ca.crt"] != retired["ca.crt"]
     with Etcd(cart.endpoints(current)) as etcd:
         assert eventually(lambda: etcd.get("/cart/a")) == "kept"
+
+    # The guide's last step, for the side that is sealed now.
+    assert "Sealed" in kube.kubectl("get", "etcd", "orders", "-n", orders.namespace)
+    kube.kubectl("delete", "etcd/orders", "etcduser/cart", "-n", orders.namespace)
+    assert "deleted" in kube.kubectl("delete", "pvc", "-l", "etcd-operator.dev/cluster=orders", "-n", orders.namespace)
+    assert not kube.kubectl("get", "pvc", "-o", "name", "-n", orders.namespace)
