@@ -26,7 +26,7 @@ from etcd_operator.plan.facts.own_secrets import own_secrets
 from etcd_operator.plan.holds import Operation, blocking_emergency
 from etcd_operator.plan.model import ChangeCA, Create, Delete, Patch, Plan
 from etcd_operator.plan.state import REQUEUE_SOON, wait, wait_in_queue
-from etcd_operator.resources.ca import awaits_confirmation
+from etcd_operator.resources.ca import awaits_confirmation, ca_names
 from etcd_operator.resources.ca_change import Copy, Move, Renew, Start, with_copies
 from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.trust import SECRET_GENERATIONS
@@ -138,7 +138,8 @@ def _start(state: ClusterState, name: str, ca: Authority) -> Start | None:
 
 def _next_stage(state: ClusterState) -> Plan | None:
     """End the stage once it is proven. If a member is down, other rules report that."""
-    if not any(ca.rotation for ca in state.cas.intact.values()) or unusable_cas(state):
+    lacks_one = {*ca_names(state.observed).values()} - state.cas.intact.keys()  # it may only await its takeover
+    if not any(ca.rotation for ca in state.cas.intact.values()) or unusable_cas(state) or lacks_one:
         return None
     if not members_are_settled(state) or awaits_confirmation(state.observed, state.cas):
         return None
