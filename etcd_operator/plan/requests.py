@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING
 from etcd_operator.api.cluster import TLSStage
 from etcd_operator.api.conditions import Action, BlockReason
 from etcd_operator.plan.facts import defragmentation
-from etcd_operator.plan.facts.adoption import is_cancelled
+from etcd_operator.plan.facts.adoption import as_guest, is_cancelled
 from etcd_operator.plan.facts.replacement import requested_member
 from etcd_operator.plan.facts.tls import CHANGE_MODES, held_by, next_tls_stages
 from etcd_operator.plan.facts.volumes import volume_replacement_reason
 from etcd_operator.plan.holds import Operation, blocking_emergency, emergencies
 from etcd_operator.plan.model import Blocker, Plan
 from etcd_operator.plan.rules.ca import requested_rotations
+from etcd_operator.record.adoption import Tokens
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -89,3 +90,5 @@ def _of_members(state: ClusterState) -> Iterator[tuple[str, tuple[Operation, ...
         yield "restart the members with the changed settings", (Operation.RESTART,)
     if record.maintenance.running is not None or defragmentation.request(state):
         yield "defragment", (Operation.RESTART,)
+    if (adoption := as_guest(state)) and spec.auth and spec.auth.enabled == (adoption.tokens is Tokens.UNUSED):
+        yield f"{'enable' if spec.auth.enabled else 'disable'} authentication", (Operation.MAINTAIN,)

@@ -92,5 +92,9 @@ def _opens_safely(world):
     if not _settings(world).get("enabled") or world.server.list(Kind.POD, NAMESPACE, labels=f"{SERVING}={TRUE}"):
         return
     store = store_of(world)
+    if world.record.is_guest and not store.enabled:  # the old members serve the same data without a login
+        is_reported = "enable authentication" in str(world.status["plan"]["blocked"])
+        require(world, is_reported or world.record.adoption.is_cancelled, "authentication waits, and nothing says so")
+        return
     revoked = store.users.keys() - named_users(world) - {"root", f"{NAME}-client", BY_HAND}
     require(world, store.enabled and not revoked, f"clients get in, with authentication {store.enabled}, and {revoked}")

@@ -147,6 +147,16 @@ def test_the_stream_since_an_accepted_rollback_counts_as_a_copy():
     assert "a rollback has discarded its writes" not in str(result.log)
 
 
+def test_a_rotation_waits_while_the_client_ca_is_offered_for_a_takeover():
+    steps = (("rotate",), ("settle",), ("confirm",), ("offer secrets",), ("wait", 5))
+    assert not run(History({"auth": True}, steps)).failure
+
+
+def test_authentication_that_waits_for_the_end_of_an_adoption_is_reported():
+    steps = (("settle",), ("pod", 0), ("auth", True), ("settle",))
+    assert not run(History({"adopts": "two"}, steps)).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()
