@@ -83,6 +83,13 @@ def has_orphans(world):
     return any("ownerReferences" not in each["metadata"] for each in world.server.list(Kind.SECRET, labels=_LABEL))
 
 
+def orphaned_pod(cluster):
+    """Return the Pod without an owner that a blocker asks the user to delete; None if there is none."""
+    orphans = (each["metadata"] for each in cluster.world.server.list(Kind.POD))
+    names = (each["name"] for each in orphans if "ownerReferences" not in each)
+    return next((name for name in names if f'pods "{name}" already exists' in str(cluster.blockers)), None)
+
+
 def delete_everything(cluster, *, claims):
     """Delete the EtcdCluster and its objects, and wait until they are gone."""
     world = cluster.world

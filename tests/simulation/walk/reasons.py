@@ -212,7 +212,7 @@ CHECKS = {
     BlockReason.SOURCE_CHANGED: lambda cluster, _: bool(cluster.world.history.removed_by_user),
     BlockReason.SOURCE_MISMATCH: _has_other_version_than_source,
     BlockReason.STALE_OBJECT: lambda cluster, _: objects.has_orphans(cluster.world),
-    BlockReason.NAME_CONFLICT: lambda cluster, _: objects.has_orphans(cluster.world),
+    BlockReason.NAME_CONFLICT: lambda cluster, _: objects.has_orphans(cluster.world) or objects.orphaned_pod(cluster),
     BlockReason.STATUS_LOST: _has_lost_its_status,
     BlockReason.BACKUP_NOT_FOUND: lambda cluster, _: cluster.world.nodes.store.moment is None,
     BlockReason.STALLED: lambda cluster, _: len(cluster.blockers) > 1 or objects.has_orphans(cluster.world),

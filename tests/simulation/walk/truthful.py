@@ -121,10 +121,10 @@ def says_what_waits(world):
         reasons.add(BlockReason.NO_QUORUM)
     if reasons & _STOP_EVERYTHING or world.record.is_fenced or world.record.is_sealed or not world.bootstrapped:
         return
+    names_learner = any(f"learner {name}" in status["plan"]["message"] for name in world.unreachable)
     if world.record.is_guest:
         names_pod = any(f"waiting for {name}" in status["plan"]["message"] for name in world.nodes.stalled)
-        names_pod |= any(f"learner {name}" in status["plan"]["message"] for name in world.unreachable)
-        says = reasons or status["adoption"].get("next") or names_pod
+        says = reasons or status["adoption"].get("next") or names_pod or names_learner
         require(world, bool(says), f"S2: the adoption waits: {status['plan']}")
         return
     text = json.dumps([status["plan"], status.get("warnings"), status["conditions"]]).lower()
@@ -141,7 +141,7 @@ def says_what_waits(world):
         and not rotations.rotation(world)
         and BlockReason.CA_UNUSABLE not in reasons,
         "defragment": annotations.get(DEFRAGMENT) not in (None, world.record.maintenance.request),
-        "replicas": len(world.members) != world.replicas and not reasons,
+        "replicas": len(world.members) != world.replicas and not reasons and not names_learner,
         "replace": annotations.get(REPLACE) in world.members and not reasons,
         "version": world.record.target_version != spec["version"] and not reasons,
     }

@@ -5,11 +5,12 @@ import re
 import yaml
 
 from etcd_operator.api.conditions import BlockReason
+from etcd_operator.resources.kinds import Kind
 from kubectl_etcd.errors import PluginError
 from tests.simulation import events, outcomes, rotations, tls_modes
 from tests.simulation.changes import Remove
 from tests.simulation.kubernetes import merged
-from tests.simulation.scenario import NAME
+from tests.simulation.scenario import NAME, NAMESPACE
 from tests.simulation.triggers import at_once
 from tests.simulation.walk import adopting, expiry, objects, plugin, requests, truth
 from tests.simulation.walk.actions import action
@@ -37,6 +38,7 @@ def follow_status(cluster, tried):
         or _annotation(cluster)
         or _by_hand(cluster)
         or _start_over(cluster)
+        or _delete_orphan(cluster)
     )
 
 
@@ -167,6 +169,12 @@ def _by_hand(cluster):
         ]
         return bool(good) and cluster.do("restore", world.record.all_members.index(good[0]))
     return False
+
+
+def _delete_orphan(cluster):
+    if name := objects.orphaned_pod(cluster):
+        cluster.world.server.delete(Kind.POD, NAMESPACE, name)
+    return bool(name)
 
 
 def _start_over(cluster):
