@@ -65,11 +65,18 @@ class Volume:
         return "yes" in self._run(f"grep --quiet --fixed-strings '{text}' data/member/snap/db && echo yes || echo no")
 
     def damage_database(self, text: str) -> None:
-        """Change the first byte of each `text` in the database, also under a running etcd."""
+        """Change the first byte of each `text` in the database, also under a running etcd.
+
+        etcd may reuse a free page that still has the text. So it is paused while each place is checked and changed.
+        """
         self._run(
             "db=data/member/snap/db; "
-            f"for at in $(grep --only-matching --byte-offset --text --fixed-strings '{text}' $db | cut -d: -f1); "
-            "do printf '~' | dd of=$db bs=1 seek=$at conv=notrunc status=none; found=1; done; "
+            "users=$(find -L /proc/[0-9]*/fd -maxdepth 1 -samefile $db 2>/dev/null | cut -d/ -f3); "
+            f"places=$(grep --only-matching --byte-offset --text --fixed-strings '{text}' $db | cut -d: -f1); "
+            """if [ "$users" ]; then trap 'kill -CONT $users' EXIT; kill -STOP $users; fi; """
+            "for at in $places; do "
+            f"""[ "$(dd if=$db bs=1 skip=$at count={len(text)} status=none)" = '{text}' ] || continue; """
+            "printf '~' | dd of=$db bs=1 seek=$at conv=notrunc status=none; found=1; done; "
             ": ${found:?the database does not hold it}"
         )
 
