@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from e2e.support.adoptions import awaits, finish, follow_advice
+from e2e.support.adoptions import awaits, follow_advice, stop_old_members
 from e2e.support.invariants import all_members_have_the_same_data
 from e2e.support.kube import Kind
 from e2e.support.maintenance import damage_a_value
@@ -29,7 +29,7 @@ def test_the_right_data_remains_and_the_damaged_claim_is_kept(cluster, kube, nam
     follow_advice(shop, "Consent")
     awaits(shop, "Finish")
     if phase == "Draining":
-        shop.change(bootstrap={"adopt": {"stage": "Finish"}})
+        follow_advice(shop, "Finish")
         awaits(shop, "StopMember")
     damaged = shop.members()[0]
     value = damage_a_value(cluster, shop, damaged, is_compared=False)
@@ -44,7 +44,7 @@ def test_the_right_data_remains_and_the_damaged_claim_is_kept(cluster, kube, nam
         assert source.ctl("get", value[::-1], "--print-value-only").strip() == value
     else:
         source.ctl("member", "remove", f"{_members(source)[damaged]['ID']:x}")
-        finish(shop)
+        stop_old_members(shop)
         all_members_have_the_same_data(shop.becomes_healthy())
         with shop.etcd() as etcd:
             assert etcd.get(value[::-1]) == value

@@ -37,12 +37,17 @@ def follow_advice(cluster: EtcdCluster, action: str) -> None:
 
 def finish(cluster: EtcdCluster) -> None:
     """Finish the adoption, and stop each of three old members when the status asks for it."""
+    follow_advice(cluster, "Finish")
+    stop_old_members(cluster)
+
+
+def stop_old_members(cluster: EtcdCluster) -> None:
+    """The same for an adoption that is already draining."""
 
     def are_listed(count: int) -> None:
         members = cluster.status()["adoption"]["members"]
         assert sum(each["state"] != "Removed" for each in members) == count, members
 
-    follow_advice(cluster, "Finish")
     for left in (3, 2, 1):
         eventually(partial(are_listed, left))
         follow_advice(cluster, "StopMember")

@@ -82,11 +82,11 @@ def damage_a_value(cluster: Cluster, orders: EtcdCluster, member: str, *, is_com
     value = f"precious-{secrets.token_hex(4)}"
     volume = Volume.of(cluster, orders.kube, orders.claim(member))
     with orders.etcd() as etcd:
-        etcd.put(value[::-1], value)
+        etcd.put(value[::-1], value, member=member)
         for _ in range(6):  # Each write moves the database's last page. These fill it, so that the value stays put.
-            etcd.put("filler", VALUE[:8192])
+            etcd.put("filler", VALUE[:8192], member=member)
         last = f"last-{secrets.token_hex(4)}"
-        etcd.put("filler", last)
+        etcd.put("filler", last, member=member)
 
     def has_committed() -> None:
         assert volume.database_holds(last), f"{member} has not committed the writes to its database"
