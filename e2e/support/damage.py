@@ -71,7 +71,7 @@ class Volume:
         """
         self._run(
             "db=data/member/snap/db; "
-            "users=$(find -L /proc/[0-9]*/fd -maxdepth 1 -samefile $db 2>/dev/null | cut -d/ -f3); "
+            "users=$(for fd in /proc/[0-9]*/fd/*; do [ ! $fd -ef $db ] || echo $fd; done | cut -d/ -f3); "
             f"places=$(grep --only-matching --byte-offset --text --fixed-strings '{text}' $db | cut -d: -f1); "
             """if [ "$users" ]; then trap 'kill -CONT $users' EXIT; kill -STOP $users; fi; """
             "for at in $places; do "
