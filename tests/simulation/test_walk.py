@@ -157,6 +157,15 @@ def test_authentication_that_waits_for_the_end_of_an_adoption_is_reported():
     assert not run(History({"adopts": "two"}, steps)).failure
 
 
+def test_the_kept_volume_of_a_learner_that_was_given_up_at_once_is_offered():
+    resize = (("wait", 1), ("replicas", 5), ("wait", 5), ("replicas", 3), ("damage", "follower"), ("hours", 25))
+    result = run(
+        History({"maintenance": "no repair", "pace": 6}, (*resize, ("settle",), *(("lose", n) for n in range(3))))
+    )
+    assert not result.failure
+    assert "applies status.recovery.fromVolumes" in str(result.log)
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

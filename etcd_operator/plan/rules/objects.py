@@ -144,7 +144,9 @@ def _missing(state: ClusterState) -> Iterator[Step]:
 def _unmarked_claims(state: ClusterState) -> Iterator[Step]:
     """Mark the claims of members that have started, so that a later cluster with this name notices their data."""
     if state.record.accepts_clients:
-        for name in state.record.all_members:
+        # The claim of a learner that was given up may be kept. While etcd lists it, it certainly is of this cluster.
+        given_up = (each.member for each in state.record.pending_cleanup if state.etcd_member(each.member))
+        for name in (*state.record.all_members, *given_up):
             has_started = name in state.record.voters or bootstrap_disabled(state, name)
             if has_started and _is_unmarked(state, name):
                 labels = {CLUSTER_ID: hex_id(state.record.cluster_id or 0)}
