@@ -79,3 +79,12 @@ def test_the_volume_of_a_learner_is_read_although_its_claim_has_no_cluster_id_ye
     cluster.do("bring back", "old volumes")
     cluster.recover()
     assert {*cluster.world.history.acknowledged[:5]} <= cluster.world.lineage.inherited
+
+
+def test_the_volumes_of_an_earlier_cluster_are_restored_although_exported_pods_run_on_them():
+    cluster, acknowledged = after(("backup",), ("write", 2), ("export",))
+    claim = cluster.world.members[0]
+    for step in (("restore", "backup"), SETTLE, ("bring back", "volumes and pods"), SETTLE):
+        assert cluster.do(*step), step
+    plugin.recover(cluster, "volumes", claim=claim)
+    assert served(cluster) >= acknowledged

@@ -22,7 +22,7 @@ from etcd_operator.plan.check import combined
 from etcd_operator.plan.facts.ca import unusable_cas
 from etcd_operator.plan.facts.ca_blockers import ca_advice
 from etcd_operator.plan.facts.data_state import verdicts
-from etcd_operator.plan.facts.in_place import future_target, is_needless, last_revision, may_start
+from etcd_operator.plan.facts.in_place import future_target, is_needless, last_revision, may_start, source_claims
 from etcd_operator.plan.facts.stream import awaiting_flush
 from etcd_operator.plan.in_place.prepare import is_prepared, keeping_claims, prepare
 from etcd_operator.plan.in_place.stopping import abandoned, fence, fence_blocker, stop_unused
@@ -164,9 +164,12 @@ class _Moment:
         spec = request.spec
         if future := future_target(self.state, request, self.run.last_revision):
             return self.held(BlockReason.TARGET_UNREACHABLE, future)
+        # The Pods of an export may run on the volumes of an earlier cluster.
+        claims = source_claims(self.state, spec.source.volumes) if spec.source.volumes else {}
+        is_in_use = spec.uses_own_volumes or (self.old.copied and claims.keys() & self.state.observed.pods.keys())
         # A wrong path shows without stopping anything.
-        stops_first = spec.uses_own_volumes or (spec.stop_first and (spec.source.volumes or self.new.voters))
-        plan = None if spec.uses_own_volumes else self._prepare(request)
+        stops_first = is_in_use or (spec.stop_first and (spec.source.volumes or self.new.voters))
+        plan = None if is_in_use else self._prepare(request)
         if plan is not None and (
             plan.record != self.new or not (is_prepared(self.new) or (stops_first and not spec.paused))
         ):
