@@ -59,7 +59,8 @@ def _has_lost_a_damaged_disk(world):
 def _cannot_change_version(cluster, _):
     world = cluster.world
     asked, known = parse_version(world.cluster["spec"]["version"]), actual_state(world)
-    is_far = abs(asked.minor - parse_version(world.record.target_version).minor) > 1
+    versions = (world.record.target_version, *(one.version for one in truth.running(world)))
+    is_far = any(abs(asked.minor - parse_version(each).minor) > 1 for each in versions)
     is_changing = known.healthy != {*world.members} or len(world.members) != world.replicas
     return is_far or is_changing or bool(world.etcd.alarms or world.record.joining)
 
@@ -174,6 +175,13 @@ def _has_other_version_than_source(cluster, blocker):
     return "set version to" in blocker["message"] and asked not in running
 
 
+def _lacks_backup(cluster, _):
+    """The simulated store has only its newest backup and its stream, whatever EtcdBackups exist."""
+    store = cluster.world.nodes.store
+    paths = {each["spec"].get("backup", {}).get("path") for each in truth.open_restores(cluster.world)}
+    return store.moment is None or (store.keys is None and bool(paths - {None, store.latest_path}))
+
+
 def _has_idle_members(cluster):
     known = actual_state(cluster.world)
     return known.healthy != known.names
@@ -214,7 +222,7 @@ CHECKS = {
     BlockReason.STALE_OBJECT: lambda cluster, _: objects.has_orphans(cluster.world),
     BlockReason.NAME_CONFLICT: lambda cluster, _: objects.has_orphans(cluster.world) or objects.orphaned_pod(cluster),
     BlockReason.STATUS_LOST: _has_lost_its_status,
-    BlockReason.BACKUP_NOT_FOUND: lambda cluster, _: cluster.world.nodes.store.moment is None,
+    BlockReason.BACKUP_NOT_FOUND: _lacks_backup,
     BlockReason.STALLED: lambda cluster, _: len(cluster.blockers) > 1 or objects.has_orphans(cluster.world),
     BlockReason.SOURCE_UNHEALTHY: lambda cluster, _: bool(cluster.world.etcd.alarms) or _has_idle_members(cluster),
 }
