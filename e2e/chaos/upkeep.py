@@ -34,8 +34,12 @@ class Upkeep:
     def fill_up(self, meanwhile: Callable[[], None]) -> None:
         """Overwrite a key until etcd raises NOSPACE."""
         before = self._prepare()
+        # Near the quota, the operator may defragment before the alarm, but the check reads from every member.
+        self.target.change(paused=True)
+        self.target.becomes_blocked("Paused")
         maintenance.fill(self.target, keys=1)
         self.restores.compact()
+        self.target.change(paused=False)
         self._await_round(before, meanwhile)
 
     def damage(self, member: str, meanwhile: Callable[[], None]) -> None:
