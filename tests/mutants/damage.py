@@ -72,6 +72,7 @@ ALL = (
     *mutations(
         "plan/rules/data_state.py",
         ("the last copy stays although its member was removed", " or _voters_lose_their_data(state)", ""),
+        ("a rollback keeps every bound claim", "if record.has_old_data:", "if False:"),
     ),
     *mutations(
         "plan/rollback.py",

@@ -166,6 +166,11 @@ def test_the_kept_volume_of_a_learner_that_was_given_up_at_once_is_offered():
     assert "applies status.recovery.fromVolumes" in str(result.log)
 
 
+def test_a_rollback_keeps_the_claim_of_a_learner_whose_start_it_hides():
+    resize = (("backup",), ("copy",), ("wait", 1), ("replicas", 5), ("wait", 5), ("replicas", 3), ("wait", 1))
+    assert not run(History({"pace": 3, "accepts_loss": True}, (*resize, ("put back", 2), ("settle",)))).failure
+
+
 def _without_digests(log):
     """Keys are random, and so are the IDs of rotations and the names of the events about them."""
     return re.sub(r"\b[0-9a-f]{8,}\b", "", log).splitlines()

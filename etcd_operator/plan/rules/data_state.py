@@ -38,6 +38,9 @@ def keep_claims(state: ClusterState) -> Plan | None:
     kept = [
         name for name in doomed if name in record.held or ((is_held or name in expired) and may_have_data(state, name))
     ]
+    if record.has_old_data:  # an old member list doesn't show whether a learner has started
+        bound = {name for name, claim in state.observed.claims.items() if claim.bound}
+        kept += [name for name in doomed if name in bound and name not in kept]
     if state.spec.storage.when_scaled is WhenScaled.RETAIN:
         used = {name for name, claim in state.observed.claims.items() if CLUSTER_ID in claim.meta.labels}
         kept += [name for name in doomed if name in used and name not in kept]

@@ -12,6 +12,7 @@ from etcd_operator.observation import Unknown
 from etcd_operator.plan.facts.adoption import may_admit_clients
 from etcd_operator.plan.facts.bootstrap import bootstrap_disabled, may_bootstrap
 from etcd_operator.plan.facts.corruption import is_suspect
+from etcd_operator.plan.facts.data_state import may_have_data
 from etcd_operator.plan.facts.joining import promotable
 from etcd_operator.plan.facts.rollback import behind
 from etcd_operator.plan.facts.rollout import is_next
@@ -145,9 +146,10 @@ def _unmarked_claims(state: ClusterState) -> Iterator[Step]:
     """Mark the claims of members that have started, so that a later cluster with this name notices their data."""
     if state.record.accepts_clients:
         # The claim of a learner that was given up may be kept. While etcd lists it, it certainly is of this cluster.
-        given_up = (each.member for each in state.record.pending_cleanup if state.etcd_member(each.member))
+        leaving = (each.member for each in state.record.pending_cleanup)
+        given_up = [name for name in leaving if state.etcd_member(name) and may_have_data(state, name)]
         for name in (*state.record.all_members, *given_up):
-            has_started = name in state.record.voters or bootstrap_disabled(state, name)
+            has_started = name in (*state.record.voters, *given_up) or bootstrap_disabled(state, name)
             if has_started and _is_unmarked(state, name):
                 labels = {CLUSTER_ID: hex_id(state.record.cluster_id or 0)}
                 sizing = state.spec.sizing
