@@ -619,7 +619,9 @@ def _names(world: World) -> tuple[str, ...]:
     """Return every name that was ever recorded, in that order."""
     named, present = world.history.named, world.record.all_members
     again = (set(present) & _retired(world)) - actual_state(world).names
-    require(world, not again, f"a name is used again: {sorted(again)}")
+    # Without a quorum, `recover` records every member that has a Secret, so that the restore reads its volume.
+    is_guessed = world.record.recovered and "inPlace" in world.status and again.isdisjoint(world.lineage.attempts)
+    require(world, not again or is_guessed, f"a name is used again: {sorted(again)}")
     return (*named, *(name for name in present if name not in named))
 
 

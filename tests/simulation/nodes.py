@@ -110,7 +110,8 @@ class Nodes:
 
     def cordon(self, name: str, *, cordoned: bool = True) -> None:
         """Cordon or uncordon a node."""
-        self.server.patch(Kind.NODE, "", name, {"spec": {"unschedulable": cordoned or None}})
+        if self.server.find(Kind.NODE, "", name) is not None:
+            self.server.patch(Kind.NODE, "", name, {"spec": {"unschedulable": cordoned or None}})
 
     def cut_off(self, name: str) -> None:
         """Disconnect a node from the API server. Its processes keep running."""

@@ -10,6 +10,7 @@ from tests.simulation.controllers import bind_claim
 from tests.simulation.etcd import Etcd
 from tests.simulation.kubernetes import ApiServer
 from tests.simulation.lineage import Lineage, owed
+from tests.simulation.restore_pods import restores as is_of_restore
 from tests.simulation.scenario import NAME, NAMESPACE
 from tests.simulation.walk.actions import action
 
@@ -84,9 +85,10 @@ def has_orphans(world):
 
 
 def orphaned_pod(cluster):
-    """Return the Pod without an owner that a blocker asks the user to delete; None if there is none."""
-    orphans = (each["metadata"] for each in cluster.world.server.list(Kind.POD))
-    names = (each["name"] for each in orphans if "ownerReferences" not in each)
+    """Return an earlier EtcdCluster's Pod that a blocker asks the user to delete; None if there is none."""
+    created = cluster.world.cluster["metadata"]["creationTimestamp"]
+    orphans = (each["metadata"] for each in cluster.world.server.list(Kind.POD) if is_of_restore(each))
+    names = (each["name"] for each in orphans if each["creationTimestamp"] <= created)
     return next((name for name in names if f'pods "{name}" already exists' in str(cluster.blockers)), None)
 
 

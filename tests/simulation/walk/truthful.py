@@ -158,10 +158,12 @@ def is_as_specified(world):
     requested = world.cluster["metadata"].get("annotations", {}).get(REPLACE)
     require(world, requested not in world.members, f"S4: Stable, but {requested} wasn't replaced")
     require(world, not world.record.maintenance.moving, "S4: Stable, but a move hasn't ended")
-    wanted = world.cluster["spec"].get("auth", {}).get("enabled", False)
-    require(
-        world, auth_invariants.store_of(world).enabled == wanted, "S4: Stable, but authentication is not as specified"
+    enabled = auth_invariants.store_of(world).enabled
+    # An export may be from before spec.auth was set, and without that field the operator leaves etcd's setting alone.
+    wanted = (
+        world.cluster["spec"].get("auth", {"enabled": enabled and bool(world.record.replaces)}).get("enabled", False)
     )
+    require(world, enabled == wanted, "S4: Stable, but authentication is not as specified")
     unready = [each for each in world.status.get("auth", {}).get("users", ()) if each["reason"] != "Ready"]
     require(world, not (wanted and unready), f"S4: Stable, but these users aren't ready: {unready}")
     require(
