@@ -50,6 +50,7 @@ class ClusterRecord:
     `restore` is None if the cluster started empty. `no_backup_at` is then where the store had no backup, empty if none
     was requested. `replaces` are the UIDs of earlier clusters with this name. If it is `recovered`, the cluster has
     their members and their data, and only its UID is new. If that data may be `copied`, it waits for a restore.
+    The voters are `unconfirmed` if `recover` has derived them from objects, which former members may have too.
 
     A restore `in_place` ends with another record, which lists the `former_clusters`, oldest first. `abandoned` are
     members and their nodes, on which no kubelet has confirmed that they have stopped. `rollback` is the last one.
@@ -72,6 +73,7 @@ class ClusterRecord:
     replaces: tuple[str, ...] = ()
     recovered: bool = False
     copied: bool = False
+    unconfirmed: bool = False
     in_place: InPlace | None = None
     former_clusters: tuple[Replaced, ...] = ()
     abandoned: tuple[tuple[str, str], ...] = ()

@@ -47,6 +47,7 @@ def read_record(status: Json) -> ClusterRecord:
         replaces=tuple(saved.get("replaces", ())),
         recovered=saved.get("recovered", False),
         copied=saved.get("copied", False),
+        unconfirmed=saved.get("unconfirmed", False),
         in_place=_in_place(status["inPlace"]) if "inPlace" in status else None,
         former_clusters=tuple(
             Replaced(int(each["clusterID"], 16), each["restoreUID"], each["version"], each["lastRevision"])
@@ -127,6 +128,7 @@ def _membership_status(record: ClusterRecord) -> Json:
         "replaces": list(record.replaces),
         "recovered": record.recovered,
         "copied": record.copied,
+        "unconfirmed": record.unconfirmed,
         "replaced": [
             {
                 "clusterID": hex_id(each.cluster_id),

@@ -40,6 +40,7 @@ ALL = (
     *mutations(
         "plan/in_place/stopping.py",
         ("Pods are deleted by force only without a quorum", "force=harmless", "force=True"),
+        ("recovered voters may include former members", "record.unconfirmed or ", ""),
         ("no volume is deleted with its Pod", "if claim_terminating(state, pod.member)", "if False"),
         ("an unreachable majority needs the user's word", "if len(away) < _quorum(state):", "if True:"),
         ("a Pod that was deleted by force may still run", "dict(abandoned(state)) | with_pod", "with_pod"),

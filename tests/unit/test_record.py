@@ -81,6 +81,7 @@ ONE_CLUSTER = ClusterRecord(
     no_backup_at="store/path",
     recovered=True,
     copied=True,
+    unconfirmed=True,
     replaces=("earlier",),
     former_clusters=(Replaced(0xDEF, "restore", "3.5.35", 9),),
     abandoned=(("e", "node"),),

@@ -2113,6 +2113,9 @@ spec:
                     copied:
                       description: Whether the volumes may be old copies, so that no member starts until they are restored or accepted.
                       type: boolean
+                    unconfirmed:
+                      description: Whether the voters were recovered from objects, and no quorum has confirmed them since.
+                      type: boolean
                     noBackupAt:
                       description: |-
                         The location that contained no backup, if the cluster started empty because of ifMissing:

@@ -142,10 +142,12 @@ def _earlier_members(state: ClusterState, request: RestoreRequest) -> dict[str, 
 def _quorum(state: ClusterState) -> int:
     """Return how many members can acknowledge a write. etcd may have removed one that the record still has.
 
-    The number of a deleted EtcdCluster's voters is unknown.
+    The number of voters is unknown for a deleted EtcdCluster, and after a `recover` without a quorum.
     """
     record = state.record
-    return quorum(max(1, len(record.voters) - (record.removing is not None))) if record.accepts_clients else 1
+    if record.unconfirmed or not record.accepts_clients:
+        return 1
+    return quorum(max(1, len(record.voters) - (record.removing is not None)))
 
 
 def _earlier_pods(state: ClusterState) -> Plan | None:

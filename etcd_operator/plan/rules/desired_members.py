@@ -49,7 +49,8 @@ def sync_membership(state: ClusterState) -> Plan | None:
     votes = tuple(name for name in membership.voters if name not in record.voters)
     removed = tuple(name for name in record.voters if _removed_from_etcd(state, membership, name))
     dropped = tuple(name for name in record.joining if name not in membership.entries and has_started(state, name))
-    if not (votes or removed or dropped):
+    is_confirmed = record.unconfirmed and {*record.voters} <= membership.voters.keys()
+    if not (votes or removed or dropped or is_confirmed):
         return None
     ours = record.removing.member if record.removing is not None else None
     keep = record.removing is None or _keeps_claim(state, record.removing)
@@ -58,6 +59,7 @@ def sync_membership(state: ClusterState) -> Plan | None:
         voters=(*(name for name in record.voters if name not in removed), *votes),
         joining=tuple(name for name in record.joining if name not in (*votes, *dropped)),
         removing=None if ours in removed else record.removing,
+        unconfirmed=record.unconfirmed and not is_confirmed,
         pending_cleanup=(
             *(leaving for leaving in record.pending_cleanup if leaving.member not in votes),
             *(PendingCleanup(name, retain_volume=keep or name != ours) for name in removed),
@@ -72,7 +74,7 @@ def sync_membership(state: ClusterState) -> Plan | None:
     parts = [f"{name} is now a voter" for name in votes] + [
         f"{name} is no longer in etcd's member list" for name in (*removed, *dropped)
     ]
-    return save(Action.SYNC_MEMBERSHIP, "; ".join(parts), settled)
+    return save(Action.SYNC_MEMBERSHIP, "; ".join(parts) or "a quorum has confirmed the voters", settled)
 
 
 def _keeps_claim(state: ClusterState, removal: Removal) -> bool:

@@ -204,6 +204,7 @@ def _record(objects: Objects, found: Evidence, members: Members, now: datetime) 
         saved,
         cluster_id=int(cluster_id, 16),
         voters=tuple(names),
+        unconfirmed=not members.serve or names != sorted(members.voters),
         joining=tuple(members.learners),
         pending_cleanup=tuple(PendingCleanup(name, retain_volume=True) for name in others),
         target_version=saved.target_version or members.version,

@@ -95,6 +95,12 @@ def test_during_a_removal_the_smaller_quorum_counts():
     assert block_reasons(stopping(removing)) == ["MembersMayRun"]
 
 
+def test_one_member_may_be_a_quorum_until_etcd_confirms_the_voters():
+    observed = with_record(SERVING, unconfirmed=True)
+    assert block_reasons(stopping(cut_off(observed, 3))) == ["MembersMayRun"]
+    assert not decide(observed).record.unconfirmed
+
+
 def test_no_member_stops_if_a_volume_would_be_deleted_with_its_pod():
     plan = stopping(having(SERVING, a_claim(A, deleting=True)))
     assert (plan.steps, block_reasons(plan)) == ((), ["DataLost"])
