@@ -75,6 +75,10 @@ ALL = (
         ("a rollback keeps every bound claim", "if record.has_old_data:", "if False:"),
     ),
     *mutations(
+        "plan/rules/objects.py",
+        ("a learner's claim is given up with the lost writes", "given_up += _hidden_learners(state)", "pass"),
+    ),
+    *mutations(
         "plan/rollback.py",
         ("a rollback stops traffic", "(record.has_old_data or name in (*record.held, *lacking))", "False"),
         ("a rollback stops the newer member", "name in record.held and may_run", "False and may_run"),
