@@ -154,7 +154,10 @@ def _ask_members(kube: Kube, health: Health, objects: Objects) -> Members | None
         said = {name: each for name, each in answers.items() if isinstance(each, probe.Answer)}
         if serving := [name for name, each in said.items() if each.reads]:
             version = min(running_version(each.version) for each in said.values())
-            listed = _listed(_member_list(kube, health, serving), objects, str(version))
+            listed = _listed(_ask_voter(kube, health, serving, "member", "list"), objects, str(version))
+            if listed.others and "adopt" in health.cluster["spec"].get("bootstrap", {}):
+                auth = _ask_voter(kube, health, serving, "auth", "status")
+                listed = listed._replace(has_auth=auth.get("enabled", False))
             # A member may have been catching up. Since its linearizable read, it has every committed write.
             again = probe.ask(kube, namespace_of(health.cluster), said)
             said |= {name: each for name, each in again.items() if isinstance(each, probe.Answer)}
@@ -167,11 +170,11 @@ def _ask_members(kube: Kube, health: Health, objects: Objects) -> Members | None
     return None
 
 
-def _member_list(kube: Kube, health: Health, serving: list[str]) -> Json:
-    """Return the list from the first member that isn't a learner."""
+def _ask_voter(kube: Kube, health: Health, serving: list[str], *words: str) -> Json:
+    """Return etcdctl's answer from the first member that isn't a learner."""
     for name in serving:
         try:
-            line = [*etcdctl.command(kube, health, name, local=False), "member", "list", "--write-out=json"]
+            line = [*etcdctl.command(kube, health, name, local=False), *words, "--write-out=json"]
             return dict(json.loads(etcdctl.output(line)))
         except PluginError as error:
             if "learner" not in str(error):

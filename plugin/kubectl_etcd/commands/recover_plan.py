@@ -63,7 +63,7 @@ class Members(NamedTuple):
     """What the status needs. `serve` is whether a quorum has confirmed it.
 
     That quorum also names `others` that vote, and `former` members that a rollback has brought back to its list.
-    `revisions` are those of the members that have answered.
+    `revisions` are those of the members that have answered. `has_auth` is only read during an adoption.
     """
 
     cluster_id: str
@@ -74,6 +74,7 @@ class Members(NamedTuple):
     others: list[OldMember] | None = None
     revisions: dict[str, int] | None = None
     former: tuple[str, ...] = ()
+    has_auth: bool = False
 
 
 class Situation(NamedTuple):
@@ -122,7 +123,9 @@ def examine(objects: Objects, quorum: Members | None, backups: list[Json] | ApiE
     copied |= is_tentative
     cluster_id = _cluster_id(objects, replace(found, serving="") if is_tentative else found, copied=copied)
     members = quorum if quorum and quorum.cluster_id == cluster_id else _without_quorum(objects, found, cluster_id)
-    adoption = lost_status.recovered(cluster, [*_modes(objects).values()], len(members.voters), members.others)
+    adoption = lost_status.recovered(
+        cluster, [*_modes(objects).values()], len(members.voters), members.others, has_auth=members.has_auth
+    )
     record = _record(objects, found, members, now.replace(microsecond=0))
     # The old members of an adoption have kept the data current, and can't be stopped for a restore.
     is_guest = adoption is not None and adoption["phase"] not in {"Securing", "Complete"}

@@ -9,6 +9,7 @@ from kubectl_etcd.cluster import orphans
 from kubectl_etcd.commands import backups, recover_plan
 from kubectl_etcd.commands.recover import _listed
 from kubectl_etcd.commands.restore_sources import Wanted
+from tests.simulation.auth_invariants import store_of
 from tests.simulation.kubernetes import ApiServer
 from tests.simulation.scenario import NAMESPACE
 from tests.simulation.walk import requests
@@ -36,7 +37,9 @@ def examine(world):
 
 
 def _quorum(world, objects):
-    etcd, pods = world.etcd, {pod["metadata"]["uid"] for pod in objects.of_members("pods").values()}
+    """The plugin asks through the API server, so it doesn't reach a node that is cut off."""
+    reached = (it for it in objects.of_members("pods").values() if it["spec"].get("nodeName") not in world.nodes.silent)
+    etcd, pods = world.etcd, {pod["metadata"]["uid"] for pod in reached}
     running = [one for one in etcd.processes.values() if one.pod in pods]
     leader = next((etcd.leader_of(one) for one in running if etcd.reads_ok(one) and not one.learns), None)
     if leader is None:
@@ -47,7 +50,8 @@ def _quorum(world, objects):
     ]
     version = str(min(running_version(one.version) for one in running))
     listed = _listed({"header": {"cluster_id": leader.data.cluster_id}, "members": members}, objects, version)
-    return listed._replace(revisions={one.member: one.data.log.revision for one in running})
+    revisions = {one.member: one.data.log.revision for one in running}
+    return listed._replace(revisions=revisions, has_auth=store_of(world).enabled)
 
 
 def recover(cluster, source=None, **flags):

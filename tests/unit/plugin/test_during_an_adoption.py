@@ -59,13 +59,13 @@ def _cluster(stage="Hold"):
     [("Hold", 2, OLD, "Joining"), ("Finish", 2, OLD, "Joining"), ("Finish", 2, OLD[:2], "Draining")],
 )
 def test_a_lost_adoption_continues_before_the_commit_while_the_old_members_are_a_quorum(stage, voters, old, phase):
-    found = lost_status.recovered(_cluster(stage), [GUEST], voters, old)
+    found = lost_status.recovered(_cluster(stage), [GUEST], voters, old, has_auth=True)
     assert (found["phase"], found["tokens"], len(found["source"])) == (phase, "Simple", len(old))
 
 
 @pytest.mark.parametrize(("pods", "others"), [([GUEST], []), ([GUEST, OWN], OLD), ([OWN], None)])
 def test_no_adoption_is_recorded_once_the_old_members_have_left(pods, others):
-    assert lost_status.recovered(_cluster(), pods, 3, others) is None
+    assert lost_status.recovered(_cluster(), pods, 3, others, has_auth=True) is None
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,13 @@ def test_no_adoption_is_recorded_once_the_old_members_have_left(pods, others):
 )
 def test_recover_refuses_if_the_phase_is_in_doubt(pods, others, words):
     with pytest.raises(PluginError, match=words):
-        lost_status.recovered(_cluster(), pods, 2, others)
+        lost_status.recovered(_cluster(), pods, 2, others, has_auth=True)
+
+
+def test_recover_does_not_take_the_authentication_of_the_source_from_the_spec():
+    assert lost_status.recovered(_cluster(), [GUEST], 2, OLD, has_auth=False)["tokens"] == "Unused"
+    with pytest.raises(PluginError, match="Undo whichever has changed"):
+        lost_status.recovered({"spec": {"bootstrap": {"adopt": {}}}}, [GUEST], 2, OLD, has_auth=True)
 
 
 def test_the_size_of_a_database_without_a_quota_is_shown_alone(capsys):

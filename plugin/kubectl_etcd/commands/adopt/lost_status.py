@@ -16,10 +16,13 @@ if TYPE_CHECKING:
     from kubectl_etcd.kube.client import Json
 
 
-def recovered(cluster: Json, pods: Sequence[TLS], voters: int, others: Sequence[OldMember] | None) -> Json | None:
+def recovered(
+    cluster: Json, pods: Sequence[TLS], voters: int, others: Sequence[OldMember] | None, *, has_auth: bool
+) -> Json | None:
     """Return the field; None if no old member is left. Raises PluginError if the phase can't be determined.
 
     `pods` are the modes of our members' Pods, and `others` the voters that aren't ours, or None without a quorum.
+    `has_auth` is that quorum's answer, because a change of `spec.auth` waits for the end of the adoption.
     """
     spec, saved = cluster["spec"], cluster.get("status", {}).get("adoption", {})
     if read_adoption(saved) is not None:
@@ -40,7 +43,12 @@ def recovered(cluster: Json, pods: Sequence[TLS], voters: int, others: Sequence[
             "to Finish, and try again"
         )
     auth = spec.get("auth", {})
-    tokens = Tokens.UNUSED if not auth.get("enabled") else Tokens.JWT if "tokenKeySecretName" in auth else Tokens.SIMPLE
+    if has_auth and not auth.get("enabled"):
+        raise PluginError(
+            "etcd has authentication enabled, but the spec doesn't. Undo whichever has changed since the adoption "
+            "began: set auth.enabled to true, or run etcdctl auth disable. Then try again"
+        )
+    tokens = Tokens.UNUSED if not has_auth else Tokens.JWT if "tokenKeySecretName" in auth else Tokens.SIMPLE
     phase = AdoptionPhase.JOINING if voters < len(others) else AdoptionPhase.DRAINING
     return adoption_fields(Adoption(phase, tuple(others), tokens))
 
