@@ -2,8 +2,13 @@
 
 import pytest
 
+from etcd_operator.resources.data_state import state_in
+from etcd_operator.resources.kinds import Kind
+from etcd_operator.resources.ownership import CLUSTER_ID
 from kubectl_etcd.commands.recover_plan import ChoiceNeededError, loss_of_keeping
+from tests.simulation import events
 from tests.simulation.lineage import writes_in
+from tests.simulation.triggers import at_once
 from tests.simulation.walk import plugin
 from tests.simulation.walk.cluster import new_cluster
 
@@ -88,3 +93,36 @@ def test_the_volumes_of_an_earlier_cluster_are_restored_although_exported_pods_r
         assert cluster.do(*step), step
     plugin.recover(cluster, "volumes", claim=claim)
     assert served(cluster) >= acknowledged
+
+
+def test_a_learner_that_a_rollback_has_hidden_is_given_up_with_the_lost_writes():
+    resize = (("backup",), ("copy",), ("wait", 1), ("replicas", 5), ("wait", 5), ("replicas", 3), ("wait", 1))
+    cluster, _ = after(*resize, ("put back", 2), SETTLE, accepts_loss=True)
+    cluster.recover()
+    world = cluster.world
+    kept = [each["metadata"] for each in world.server.list(Kind.CLAIM) if each["metadata"]["name"] not in world.members]
+    assert world.record.accepted_rollback
+    assert {state_in(each["annotations"]) for each in kept} == {"Superseded"}
+
+
+def test_the_tokens_of_an_adoption_come_from_etcd_although_the_spec_has_changed():
+    cluster, _ = after(SETTLE, ("auth", True), SETTLE, ("status lost",), SETTLE, adopts="two")
+    plugin.recover(cluster)
+    cluster.settle()
+    assert cluster.reasons == {"OnHold"}
+
+
+def test_a_restore_waits_for_an_unreachable_quorum_although_a_learner_looks_like_a_voter():
+    cluster, _ = after(("backup",), SETTLE, ("replicas", 5))
+    cluster.until(
+        lambda world: sum(CLUSTER_ID in it["metadata"]["labels"] for it in world.server.list(Kind.CLAIM)) == 4
+    )
+    assert sum(not each.is_learner for each in cluster.world.etcd.leaders[0].data.log.members) == 3
+    for event in (events.hide_from_operator(0, 1, when=at_once), events.cut_off(2, 3, when=at_once)):
+        event.do(cluster.world)
+    for step in (("node cut off", 0), ("node cut off", 1), ("status lost",), SETTLE):
+        assert cluster.do(*step), step
+    plugin.recover(cluster, "backup")
+    assert len(cluster.world.record.voters) == 4
+    cluster.settle()
+    assert "MembersMayRun" in cluster.reasons
