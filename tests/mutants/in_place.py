@@ -40,7 +40,8 @@ ALL = (
     *mutations(
         "plan/in_place/stopping.py",
         ("Pods are deleted by force only without a quorum", "force=harmless", "force=True"),
-        ("recovered voters may include former members", "record.unconfirmed or ", ""),
+        ("recovered voters may include former members", "_is_guessed(state) or ", ""),
+        ("a claim says where a forgotten member ran", "lost |= _forgotten_members(state)", "pass"),
         ("no volume is deleted with its Pod", "if claim_terminating(state, pod.member)", "if False"),
         ("an unreachable majority needs the user's word", "if len(away) < _quorum(state):", "if True:"),
         ("a Pod that was deleted by force may still run", "dict(abandoned(state)) | with_pod", "with_pod"),

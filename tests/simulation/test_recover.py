@@ -126,3 +126,13 @@ def test_a_restore_waits_for_an_unreachable_quorum_although_a_learner_looks_like
     assert len(cluster.world.record.voters) == 4
     cluster.settle()
     assert "MembersMayRun" in cluster.reasons
+
+
+def test_a_restore_waits_for_an_unreachable_quorum_whose_pods_and_status_are_gone():
+    cluster, _ = after(("backup",), SETTLE, ("node cut off", 0), ("node cut off", 1), ("cut off", 2), SETTLE)
+    events.hide_from_operator(0, 1, when=at_once).do(cluster.world)
+    for step in (("force delete", 0), ("force delete", 1), ("status lost",), SETTLE):
+        assert cluster.do(*step), step
+    plugin.recover(cluster, "backup")
+    cluster.settle()
+    assert "MembersMayRun" in cluster.reasons

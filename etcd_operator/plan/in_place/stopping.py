@@ -60,6 +60,7 @@ def fence_blocker(state: ClusterState, request: RestoreRequest) -> Blocker | Non
     stopped = request.spec.stopped_nodes
     places = _may_run(state) | _earlier_members(state, request)
     lost = {name: node for name, node in places.items() if is_away(state, node)} | _silent_members(state)
+    lost |= _forgotten_members(state)
     away = {name: node for name, node in lost.items() if not is_off(state, node, stopped)}
     if len(away) < _quorum(state):
         return None
@@ -130,7 +131,22 @@ def _silent_members(state: ClusterState) -> dict[str, str | None]:
         return answers or has_stopped or name not in observed.claims
 
     nodes = {name: observed.cluster.last_nodes.get(name) for name in state.record.all_members}
-    return {name: node for name, node in nodes.items() if node is not None and not is_accounted_for(name)}
+    silent = {name for name, node in nodes.items() if node is not None and not is_accounted_for(name)}
+    if _is_guessed(state) and len(silent) < quorum(len(state.record.voters)):
+        # A lone survivor is silent on a healthy node too. The fence waits for its kubelet in any case.
+        silent -= {name for name, pod in observed.pods.items() if pod.node == nodes.get(name)}
+    return {name: nodes[name] for name in silent}
+
+
+def _forgotten_members(state: ClusterState) -> dict[str, str | None]:
+    """Return the members on lost nodes after a loss of the status. Without a Pod, only a claim says where one ran."""
+    nodes = {name: state.observed.lost_node_of(name) for name in state.record.all_members if _is_guessed(state)}
+    return {name: node.name for name, node in nodes.items() if node is not None}
+
+
+def _is_guessed(state: ClusterState) -> bool:
+    """Return whether the record may be wrong about who can acknowledge a write. No member of a sealed cluster can."""
+    return state.record.unconfirmed and not state.record.is_sealed
 
 
 def _earlier_members(state: ClusterState, request: RestoreRequest) -> dict[str, str | None]:
@@ -145,7 +161,7 @@ def _quorum(state: ClusterState) -> int:
     The number of voters is unknown for a deleted EtcdCluster, and after a `recover` without a quorum.
     """
     record = state.record
-    if record.unconfirmed or not record.accepts_clients:
+    if _is_guessed(state) or not record.accepts_clients:
         return 1
     return quorum(max(1, len(record.voters) - (record.removing is not None)))
 

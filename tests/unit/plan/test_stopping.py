@@ -101,6 +101,14 @@ def test_one_member_may_be_a_quorum_until_etcd_confirms_the_voters():
     assert not decide(observed).record.unconfirmed
 
 
+def test_without_permission_to_read_nodes_a_silent_survivor_is_left_to_its_kubelet():
+    observed = replace(with_record(SERVING, unconfirmed=True), nodes=Unknown("forbidden"))
+    without_pod = stopped(observed, C)
+    silent = replace(without_pod, pods=observed.pods)
+    assert phase_of(decide(in_phase(silent, "Preparing", PREPARED))) == "Stopping"
+    assert "MembersMayRun" in block_reasons(decide(in_phase(without_pod, "Preparing", PREPARED)))
+
+
 def test_no_member_stops_if_a_volume_would_be_deleted_with_its_pod():
     plan = stopping(having(SERVING, a_claim(A, deleting=True)))
     assert (plan.steps, block_reasons(plan)) == ((), ["DataLost"])
