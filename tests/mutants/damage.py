@@ -76,7 +76,11 @@ ALL = (
     ),
     *mutations(
         "plan/rules/objects.py",
-        ("a learner's claim is given up with the lost writes", "given_up += _hidden_learners(state)", "pass"),
+        ("a learner's claim is given up with the lost writes", "given_up += hidden_learners(state)", "pass"),
+    ),
+    *mutations(
+        "plan/facts/rollback.py",
+        ("former members' claims are marked before an acceptance", " and _are_claims_marked(state)", ""),
     ),
     *mutations(
         "plan/rollback.py",

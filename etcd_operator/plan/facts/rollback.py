@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING
 
 from etcd_operator.api.conditions import BlockReason
 from etcd_operator.api.times import timestamp
+from etcd_operator.etcd.errors import hex_id
 from etcd_operator.etcd.quorum import quorum
 from etcd_operator.plan.facts.minimum_revision import minimum_revision, outdated
 from etcd_operator.plan.model import Blocker
 from etcd_operator.record import Rollback
-from etcd_operator.resources.ownership import ACCEPT_ROLLBACK
+from etcd_operator.resources.data_state import BY_HASH, DataState, state_in
+from etcd_operator.resources.ownership import ACCEPT_ROLLBACK, CLUSTER_ID, CREATED_FOR
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -35,11 +37,28 @@ def behind(state: ClusterState) -> dict[str, int]:
     return {name: view.behind_at for name, view in views if view.behind_at is not None}
 
 
+def hidden_learners(state: ClusterState) -> list[str]:
+    """Return the members whose start a rollback may hide. Only a labelled claim is given up with the lost writes."""
+    record, claims = state.record, state.observed.claims
+    names = (*record.held, *(each.member for each in record.pending_cleanup)) if record.rolled_back else ()
+    bound = (claims[name].meta for name in names if name in claims and claims[name].bound)
+    unlabelled = (each for each in bound if CLUSTER_ID not in each.labels and not each.deleting)
+    return [each.name for each in unlabelled if CREATED_FOR not in each.annotations]
+
+
+def _are_claims_marked(state: ClusterState) -> bool:
+    """Return whether the claims of former members show the rollback. After its acceptance, nothing else would."""
+    record, marks = state.record, {*BY_HASH, DataState.SUPERSEDED, DataState.OUTDATED, DataState.MAY_BE_NEWER}
+    former = (claim.meta for name, claim in state.observed.claims.items() if name not in record.all_members)
+    own = (it for it in former if it.labels.get(CLUSTER_ID) == hex_id(record.cluster_id or 0) and not it.deleting)
+    return not hidden_learners(state) and all(state_in(each.annotations) in marks for each in own)
+
+
 def _rollback(state: ClusterState) -> Rollback | None:
     record, now = state.record, state.observed.at.replace(microsecond=0)
     rollback = record.rolled_back
     given = state.observed.cluster.meta.annotations.get(ACCEPT_ROLLBACK)
-    if rollback is not None and given == timestamp(rollback.since):
+    if rollback is not None and given == timestamp(rollback.since) and _are_claims_marked(state):
         return replace(rollback, accepted_at=now)
     if rollback is not None and _was_a_minority(state, rollback):
         return None

@@ -14,7 +14,7 @@ from etcd_operator.plan.facts.bootstrap import bootstrap_disabled, may_bootstrap
 from etcd_operator.plan.facts.corruption import is_suspect
 from etcd_operator.plan.facts.data_state import may_have_data
 from etcd_operator.plan.facts.joining import promotable
-from etcd_operator.plan.facts.rollback import behind
+from etcd_operator.plan.facts.rollback import behind, hidden_learners
 from etcd_operator.plan.facts.rollout import is_next
 from etcd_operator.plan.facts.tls import may_expose
 from etcd_operator.plan.facts.users import keeps_clients_out
@@ -28,7 +28,6 @@ from etcd_operator.resources.kinds import Kind
 from etcd_operator.resources.merge_patch import merge_patch
 from etcd_operator.resources.ownership import (
     CLUSTER_ID,
-    CREATED_FOR,
     INSTANCE,
     SIZING,
     member_labels,
@@ -149,7 +148,7 @@ def _unmarked_claims(state: ClusterState) -> Iterator[Step]:
         # The claim of a learner that was given up may be kept. While etcd lists it, it certainly is of this cluster.
         leaving = (each.member for each in state.record.pending_cleanup)
         given_up = [name for name in leaving if state.etcd_member(name) and may_have_data(state, name)]
-        given_up += _hidden_learners(state)
+        given_up += hidden_learners(state)
         for name in dict.fromkeys((*state.record.all_members, *given_up)):
             has_started = name in (*state.record.voters, *given_up) or bootstrap_disabled(state, name)
             if has_started and _is_unmarked(state, name):
@@ -158,14 +157,6 @@ def _unmarked_claims(state: ClusterState) -> Iterator[Step]:
                 kept = {"annotations": {SIZING: sizing.to_annotation()}} if sizing.log_reserve else {}
                 mark = {"metadata": {"labels": labels, **kept}}
                 yield Patch(Kind.CLAIM, state.observed.claims[name].meta, mark, f"{name} has data of this cluster")
-
-
-def _hidden_learners(state: ClusterState) -> list[str]:
-    """Return the members whose start a rollback may hide. Only a labelled claim is given up with the lost writes."""
-    record, claims = state.record, state.observed.claims
-    names = (*record.held, *(each.member for each in record.pending_cleanup)) if record.rolled_back else ()
-    bound = (claims[name].meta for name in names if name in claims and claims[name].bound)
-    return [each.name for each in bound if CLUSTER_ID not in each.labels and CREATED_FOR not in each.annotations]
 
 
 def _is_unmarked(state: ClusterState, member: str) -> bool:

@@ -275,3 +275,9 @@ def test_a_bound_claim_is_kept_although_nothing_shows_that_its_learner_has_start
     observed = having(STABLE, replace(claim, meta=replace(claim.meta, labels=labels)))
     observed = with_record(observed, rollback=ROLLBACK, pending_cleanup=(PendingCleanup(D, retain_volume=False),))
     assert decide(behind(observed, A, B)).record.pending_cleanup == (PendingCleanup(D, retain_volume=True),)
+
+
+def test_an_acceptance_waits_until_the_claims_of_former_members_are_marked():
+    observed = annotated(having(contained(), a_claim(D)), timestamp(SINCE))
+    assert decide(observed).record.rolled_back
+    assert decide(with_saved_states(observed)).record.accepted_rollback
