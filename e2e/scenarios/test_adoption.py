@@ -190,10 +190,14 @@ def test_a_cancelled_adoption_leaves_the_source_as_it_was(kube, namespace, tmp_p
 
 
 def _recovers_a_lost_status(shop):
-    removal = '--patch={"status":{"adoption":null,"membership":null}}'
+    removal = '--patch={"status":{"adoption":null,"membership":null,"auth":null}}'
     shop.kube.kubectl(f"-n={shop.namespace}", "patch", "etcd/shop", "--subresource=status", "--type=merge", removal)
     shop.becomes_blocked("StatusLost")
-    assert f"{NAME}-2" in Plugin(shop.kube.kubeconfig, shop.namespace).text("recover", "shop", "--yes")
+    plugin = Plugin(shop.kube.kubeconfig, shop.namespace)
+    shop.change(auth={"enabled": False})
+    assert "set auth.enabled to true" in plugin.text("recover", "shop", "--yes", code=1)
+    shop.change(auth={"enabled": True})
+    assert f"{NAME}-2" in plugin.text("recover", "shop", "--yes")
     awaits(shop, "Finish")
 
 

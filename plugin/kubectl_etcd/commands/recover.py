@@ -178,7 +178,7 @@ def _ask_voter(kube: Kube, health: Health, serving: list[str], *words: str) -> J
             return dict(json.loads(etcdctl.output(line)))
         except PluginError as error:
             if "learner" not in str(error):
-                raise
+                raise lost_status.explained(health.cluster, error) from None
     raise PluginError(
         f"only the learner {serving[0]} responds, and it can't list the members. If it has joined the source of an "
         "adoption, delete this EtcdCluster, run `kubectl etcd adopt SOURCE --clean-up`, and start again"

@@ -15,6 +15,18 @@ if TYPE_CHECKING:
     from etcd_operator.record.adoption import OldMember
     from kubectl_etcd.kube.client import Json
 
+_AUTH_DIFFERS = (
+    "etcd has authentication enabled, but the spec doesn't. Undo whichever has changed since the adoption began: set "
+    "auth.enabled to true, or run etcdctl auth disable. Then try again"
+)
+
+
+def explained(cluster: Json, error: PluginError) -> PluginError:
+    """Return the error to show if etcdctl has failed. It gets credentials only if the spec enables authentication."""
+    spec, is_denied = cluster["spec"], any(each in str(error) for each in ("permission denied", "user name is empty"))
+    is_unexpected = "adopt" in spec.get("bootstrap", {}) and not spec.get("auth", {}).get("enabled")
+    return PluginError(f"{error}\n{_AUTH_DIFFERS}") if is_denied and is_unexpected else error
+
 
 def recovered(
     cluster: Json, pods: Sequence[TLS], voters: int, others: Sequence[OldMember] | None, *, has_auth: bool
@@ -44,10 +56,7 @@ def recovered(
         )
     auth = spec.get("auth", {})
     if has_auth and not auth.get("enabled"):
-        raise PluginError(
-            "etcd has authentication enabled, but the spec doesn't. Undo whichever has changed since the adoption "
-            "began: set auth.enabled to true, or run etcdctl auth disable. Then try again"
-        )
+        raise PluginError(_AUTH_DIFFERS)
     tokens = Tokens.UNUSED if not has_auth else Tokens.JWT if "tokenKeySecretName" in auth else Tokens.SIMPLE
     phase = AdoptionPhase.JOINING if voters < len(others) else AdoptionPhase.DRAINING
     return adoption_fields(Adoption(phase, tuple(others), tokens))
