@@ -150,7 +150,7 @@ def test_an_operator_for_selected_namespaces_has_no_permissions_in_others(one_na
     for verb, what, namespace in NEEDED:
         if namespace == NAMESPACE:
             assert allowed(one_namespace, verb, what, namespace)
-        elif what == "nodes":
+        elif what in {"nodes", "persistentvolumes"}:
             assert not allowed(one_namespace, verb, what, namespace)
         else:
             assert allowed(one_namespace, verb, what, "bank")
