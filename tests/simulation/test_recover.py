@@ -136,3 +136,16 @@ def test_a_restore_waits_for_an_unreachable_quorum_whose_pods_and_status_are_gon
     plugin.recover(cluster, "backup")
     cluster.settle()
     assert "MembersMayRun" in cluster.reasons
+
+
+def test_a_recovered_seal_is_completed_although_a_node_is_off():
+    cluster, _ = after(("stream", True), SETTLE, ("seal", "request"))
+    cluster.until(lambda world: world.record.is_sealed)
+    cluster.do("node off", 2)
+    cluster.until(lambda world: not world.etcd.processes)
+    cluster.do("status lost")
+    cluster.settle()
+    plugin.recover(cluster)
+    assert cluster.world.record.unconfirmed
+    cluster.settle()
+    assert cluster.world.status["seal"]["phase"] == "Sealed"
