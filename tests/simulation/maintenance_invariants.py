@@ -39,7 +39,8 @@ def _check_change(world, change):
     known, hashes, is_current = actual_state(world), world.record.maintenance.hashes, not world.stale_kinds
     match change.what:
         case Remove(member_id) if (name := known.name_of(member_id)) in hashes.damaged:
-            is_wrong = bool(_flaw(world, name)) or world.server.find(Kind.CLAIM, NAMESPACE, name) is None
+            claim = world.server.find(Kind.CLAIM, NAMESPACE, name)
+            is_wrong = bool(_flaw(world, name)) or claim is None or claim["metadata"]["uid"] not in world.etcd.volumes
             require(world, is_wrong, f"M1: removes a member with the right data: {change}")
         case Disarm("CORRUPT"):
             require(world, not any(_flaw(world, name) for name in known.voters), f"M2: too early: {change}")
