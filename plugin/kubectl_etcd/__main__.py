@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import sys
+import threading
 from contextlib import suppress
 
 import click
@@ -25,6 +26,7 @@ def main() -> None:
     """Run the command that `sys.argv` names."""
     for number in _ENDING:
         signal.signal(number, _end)
+    sys.unraisablehook = _repeat_signal
     try:
         code = run(sys.argv[1:])
     except _Signalled as ending:
@@ -49,6 +51,8 @@ def run(arguments: list[str]) -> int:
     except click.Abort:
         complain("the prompt wasn't answered, so nothing was changed")
     except Exception as error:
+        if isinstance(error.__context__, _Signalled):  # Python wraps it while it creates a class
+            raise error.__context__ from None
         if os.environ.get("KUBECTL_ETCD_DEBUG"):
             raise
         complain(
@@ -63,6 +67,16 @@ def _end(number: int, _frame: object) -> None:
     for each in _ENDING:  # a second Ctrl-C would interrupt the removal of a key
         signal.signal(each, signal.SIG_IGN)
     raise _Signalled(number)
+
+
+def _repeat_signal(dropped: sys.UnraisableHookArgs) -> None:
+    """Send a signal again that has arrived in a finalizer, once Python no longer drops its exception."""
+    if not isinstance(dropped.exc_value, _Signalled):
+        sys.__unraisablehook__(dropped)
+        return
+    for number in _ENDING:
+        signal.signal(number, _end)
+    threading.Timer(0.05, signal.pthread_kill, (threading.get_ident(), dropped.exc_value.args[0])).start()
 
 
 if __name__ == "__main__":

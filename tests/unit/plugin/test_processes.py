@@ -43,6 +43,27 @@ def test_a_signal_ends_the_proxy_and_removes_its_folder(number, tmp_path):
         os.kill(proxy, 0)
 
 
+@pytest.mark.parametrize("hook", ["__set_name__", "__del__"])
+def test_a_signal_ends_the_command_although_python_wraps_or_drops_its_exception(hook, tmp_path):
+    program = f"""
+import signal, time
+from kubectl_etcd import __main__ as plugin
+
+class Field:
+    def {hook}(*_):
+        signal.raise_signal(signal.SIGINT)
+
+def command(*_, **__):
+    del type("Settings", (), dict(field=Field())).field
+    time.sleep(10)
+
+plugin.app.main = command
+plugin.main()
+"""
+    done = subprocess.run((sys.executable, "-c", program), check=False, **_surroundings(tmp_path, ""))
+    assert (done.returncode, done.stderr) == (130, "Interrupted. Nothing was changed.\n")
+
+
 def test_a_member_in_the_status_is_never_an_option_of_kubectl():
     assert "pod/--server=x" in etcdctl.command(FakeKube(), a_health(), "--server=x", local=False)
 
