@@ -269,12 +269,15 @@ def test_the_claim_of_a_former_member_is_given_up_together_with_the_lost_writes(
     assert verdicts(cluster_state(with_record(marked, rollback=ACCEPTED)))[D].state == "Superseded"
 
 
-def test_a_bound_claim_is_kept_although_nothing_shows_that_its_learner_has_started():
+def test_a_bound_claim_is_kept_and_labelled_although_nothing_shows_that_its_learner_has_started():
     claim = a_claim(D)
     labels = {key: value for key, value in claim.meta.labels.items() if not key.endswith("/cluster-id")}
     observed = having(STABLE, replace(claim, meta=replace(claim.meta, labels=labels)))
     observed = with_record(observed, rollback=ROLLBACK, pending_cleanup=(PendingCleanup(D, retain_volume=False),))
-    assert decide(behind(observed, A, B)).record.pending_cleanup == (PendingCleanup(D, retain_volume=True),)
+    kept = (PendingCleanup(D, retain_volume=True),)
+    assert decide(behind(observed, A, B)).record.pending_cleanup == kept
+    steps = decide(behind(with_record(observed, pending_cleanup=kept), A, B)).steps
+    assert f"{D} has data of this cluster" in [step.why for step in steps]
 
 
 def test_an_acceptance_waits_until_the_claims_of_former_members_are_marked():

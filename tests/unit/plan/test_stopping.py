@@ -118,3 +118,10 @@ def test_without_permission_to_read_nodes_a_silent_majority_needs_the_word_of_th
     observed = replace(stopped(SERVING, B, C), nodes=Unknown("forbidden"))
     assert "MembersMayRun" in block_reasons(decide(in_phase(observed, "Preparing", PREPARED)))
     assert phase_of(decide(in_phase(observed, "Preparing", PREPARED, stoppedNodes=["node-2"]))) == "Stopping"
+
+
+def test_after_a_lost_status_a_claim_says_where_a_member_without_a_pod_ran():
+    observed = with_record(stopped(cut_off(SERVING, 3)), unconfirmed=True)
+    observed = having(observed, replace(observed.claims[C], node="node-3"))
+    forgotten = replace(observed, cluster=replace(observed.cluster, last_nodes={}))
+    assert block_reasons(stopping(forgotten)) == ["MembersMayRun"]
